@@ -32,16 +32,16 @@ export class Disk {
   failure: string | undefined
   /** Resolves when the write that is under way has ended, well or not. */
   writing: Promise<void> | undefined
-  private changes: Changes | undefined
-  private token: number | undefined
+  #changes: Changes | undefined
+  #token: number | undefined
   /** What is in the write under way, and up to which token. */
-  private under: { readonly changes: Changes; readonly upTo: number } | undefined
+  #under: { readonly changes: Changes; readonly upTo: number } | undefined
   /** What the last write will have, once it is being prepared. */
-  private last: Changes | undefined
-  private latest = 0
+  #last: Changes | undefined
+  #latest = 0
   /** True after a failure and after the last write. */
-  private isOver = false
-  private isReleased = false
+  #isOver = false
+  #isReleased = false
 
   /** @param node receives the token up to which all that was put will survive a crash. */
   constructor(
@@ -57,92 +57,95 @@ export class Disk {
 
   /** Adds a record to the next write; undefined deletes it. `token` comes back with `saved`. */
   put(key: string, value: Uint8Array | undefined, token: number): void {
-    if (this.isOver) return
-    this.token = this.latest = token
+    if (this.#isOver) return
+    this.#token = this.#latest = token
     if (this.found === undefined) return
-    this.gathered().set(key, value)
+    this.#gathered().set(key, value)
     if (isUrgent(key)) this.found.hurry?.()
   }
 
   /** Writes a record that is not the node's, no later than anything that is put after it. */
   keep({ key, value }: RecordChange): void {
     if (this.found === undefined) return
-    this.put(key, value, this.latest)
+    this.put(key, value, this.#latest)
     this.flush()
   }
 
   write(): void {
-    if (this.isOver || this.isReleased) return
-    this.collect?.(this.gathered(), this.latest)
-    if (this.gathered().size > 0) this.token = this.latest
+    if (this.#isOver || this.#isReleased) return
+    this.collect?.(this.#gathered(), this.#latest)
+    if (this.#gathered().size > 0) this.#token = this.#latest
     this.flush()
   }
 
   /** Starts to write what was put since the last write. Does nothing while one is under way. */
   flush(): void {
-    const { token, last, found } = this
+    const { found } = this
+    const token = this.#token
+    const last = this.#last
     if (token === undefined) return
-    this.collect?.(this.gathered(), token)
+    this.collect?.(this.#gathered(), token)
     if (found !== undefined && last === undefined) {
-      this.writing ??= this.writeUpTo(found, token)
+      this.writing ??= this.#writeUpTo(found, token)
       return
     }
     // The last write counts as done: a page that returns writes all that is not on the disk.
-    if (last !== undefined) for (const [key, value] of this.gathered()) last.set(key, value)
-    this.changes = this.token = undefined
+    if (last !== undefined) for (const [key, value] of this.#gathered()) last.set(key, value)
+    this.#changes = this.#token = undefined
     this.node.saved(token)
   }
 
   /** Returns true if nothing waits to be written. */
   isIdle(): boolean {
-    return this.writing === undefined && this.token === undefined
+    return this.writing === undefined && this.#token === undefined
   }
 
   /** Releases the storage. */
   async close(): Promise<void> {
-    this.isReleased = true
+    this.#isReleased = true
     await this.found?.close()
   }
 
   /** Releases it before returning, if the storage can do that. All that `gather` puts is in one last write then. */
   closeNow(gather: () => void): void {
-    const { found, under } = this
-    if (this.isOver) return
+    const { found } = this
+    const under = this.#under
+    if (this.#isOver) return
     if (found?.closeNow === undefined) {
       gather()
       return
     }
     // Also what is under way: so this write is whole, whatever becomes of that one.
-    this.last = new Map(under?.changes)
+    this.#last = new Map(under?.changes)
     if (under !== undefined) this.node.saved(under.upTo)
     this.flush()
     // The node starts a class's next write only when the previous one is saved.
-    for (let done: number | undefined; done !== this.latest; ) {
-      done = this.latest
+    for (let done: number | undefined; done !== this.#latest; ) {
+      done = this.#latest
       gather()
       this.flush()
     }
-    this.isOver = true
-    found.closeNow(changesOf(this.last))
-    this.last = undefined
+    this.#isOver = true
+    found.closeNow(changesOf(this.#last))
+    this.#last = undefined
   }
 
-  private gathered(): Changes {
-    this.changes ??= new Map()
-    return this.changes
+  #gathered(): Changes {
+    this.#changes ??= new Map()
+    return this.#changes
   }
 
-  private async writeUpTo(session: StorageSession, upTo: number): Promise<void> {
-    this.under = { changes: this.gathered(), upTo }
-    this.changes = this.token = undefined
+  async #writeUpTo(session: StorageSession, upTo: number): Promise<void> {
+    this.#under = { changes: this.#gathered(), upTo }
+    this.#changes = this.#token = undefined
     try {
-      await session.write(changesOf(this.under.changes))
+      await session.write(changesOf(this.#under.changes))
     } catch (error) {
       this.failure = messageOf(error)
-      this.isOver = true
-      this.changes = this.token = undefined
+      this.#isOver = true
+      this.#changes = this.#token = undefined
     }
-    this.writing = this.under = undefined
+    this.writing = this.#under = undefined
     if (this.failure !== undefined) {
       this.host.failed()
       return

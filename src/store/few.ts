@@ -8,59 +8,59 @@ const none = /* @__PURE__ */ Symbol('none')
 /** A `Map` for keys that are text or objects. */
 export class FewMap<Key, Value> {
   /** The only entry; `none` if there is none, or a table. */
-  private key: Key | typeof none = none
-  private value: Value | undefined = undefined
-  private table: Map<Key, Value> | undefined = undefined
+  #key: Key | typeof none = none
+  #value: Value | undefined = undefined
+  #table: Map<Key, Value> | undefined = undefined
 
   get size(): number {
-    return this.table?.size ?? (this.key === none ? 0 : 1)
+    return this.#table?.size ?? (this.#key === none ? 0 : 1)
   }
 
   has(key: Key): boolean {
-    return this.table?.has(key) ?? this.key === key
+    return this.#table?.has(key) ?? this.#key === key
   }
 
   get(key: Key): Value | undefined {
-    if (this.table !== undefined) return this.table.get(key)
-    return this.key === key ? this.value : undefined
+    if (this.#table !== undefined) return this.#table.get(key)
+    return this.#key === key ? this.#value : undefined
   }
 
   set(key: Key, value: Value): void {
-    if (this.table === undefined && this.key !== none && this.key !== key) {
+    if (this.#table === undefined && this.#key !== none && this.#key !== key) {
       const table = new Map(this.entries())
       this.clear()
-      this.table = table
+      this.#table = table
     }
-    if (this.table !== undefined) this.table.set(key, value)
+    if (this.#table !== undefined) this.#table.set(key, value)
     else {
-      this.key = key
-      this.value = value
+      this.#key = key
+      this.#value = value
     }
   }
 
   delete(key: Key): boolean {
     if (!this.has(key)) return false
     if (this.size === 1) this.clear()
-    else this.table?.delete(key)
+    else this.#table?.delete(key)
     return true
   }
 
   clear(): void {
-    this.key = none
-    this.value = undefined
-    this.table = undefined
+    this.#key = none
+    this.#value = undefined
+    this.#table = undefined
   }
 
   entries(): Iterable<[Key, Value]> {
-    return this.table ?? (this.key === none ? [] : [[this.key, this.value as Value]])
+    return this.#table ?? (this.#key === none ? [] : [[this.#key, this.#value as Value]])
   }
 
   keys(): IterableIterator<Key> {
-    return this.table?.keys() ?? (this.key === none ? [] : [this.key]).values()
+    return this.#table?.keys() ?? (this.#key === none ? [] : [this.#key]).values()
   }
 
   values(): IterableIterator<Value> {
-    return this.table?.values() ?? (this.key === none ? [] : [this.value as Value]).values()
+    return this.#table?.values() ?? (this.#key === none ? [] : [this.#value as Value]).values()
   }
 }
 

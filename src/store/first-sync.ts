@@ -29,39 +29,39 @@ type Engines = { readonly caughtUpWith: () => string | undefined }
 
 /** Follows a first sync. */
 export class FirstSyncWatch {
-  private last: FirstSync
-  private readonly classes: readonly DataClass[]
-  private wanted: { [Of in DataClass]?: Wanted } | undefined
+  #last: FirstSync
+  readonly #classes: readonly DataClass[]
+  #wanted: { [Of in DataClass]?: Wanted } | undefined
 
   /**
    * @param isAlone true without peers and a stream: then it is done.
    * @param hasCausal false without causal fields: then no peer reports causal data.
    */
   constructor(isAlone: boolean, hasCausal: boolean) {
-    this.last = { from: undefined, missing: 0, isDone: isAlone }
-    this.classes = hasCausal ? classes : ['eventual']
+    this.#last = { from: undefined, missing: 0, isDone: isAlone }
+    this.#classes = hasCausal ? classes : ['eventual']
   }
 
   /** Returns the progress after a batch of events. */
   look(state: NodeState, engines?: Engines): FirstSync {
-    if (!this.last.isDone) this.last = this.next(state, engines?.caughtUpWith())
-    if (this.last.isDone) this.wanted = undefined
-    return this.last
+    if (!this.#last.isDone) this.#last = this.#next(state, engines?.caughtUpWith())
+    if (this.#last.isDone) this.#wanted = undefined
+    return this.#last
   }
 
   /** Returns the same reference until something changes. */
-  private next(state: NodeState, read: string | undefined): FirstSync {
-    const { last } = this
+  #next(state: NodeState, read: string | undefined): FirstSync {
+    const last = this.#last
     if (read !== undefined) return { from: read, missing: 0, isDone: true }
     // A follower moves on to its next upstream.
-    const from = awaitsServer(state) || last.from === undefined ? (this.firstHeard(state) ?? last.from) : last.from
+    const from = awaitsServer(state) || last.from === undefined ? (this.#firstHeard(state) ?? last.from) : last.from
     if (from === undefined) return last
-    this.wanted ??= {}
+    this.#wanted ??= {}
     let missing = 0
-    for (const of of this.classes) {
+    for (const of of this.#classes) {
       const { peers, replica } = state[of].sync
       const { seen } = replica
-      const before = this.wanted[of]
+      const before = this.#wanted[of]
       const peer = peers.get(from)
       // A peer that has restarted may have lost writes, which would never arrive.
       const isKept = before && (peer?.heardMs === undefined || contextLeq(before.had, peer.seen))
@@ -69,7 +69,7 @@ export class FirstSyncWatch {
       // There are many looks for each message that arrives.
       const now =
         isKept && before.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
-      this.wanted[of] = now
+      this.#wanted[of] = now
       missing += now.missing
     }
     const isSame = from === last.from && missing === last.missing && missing > 0
@@ -77,8 +77,8 @@ export class FirstSyncWatch {
   }
 
   /** The first peer that has said of all classes what it has. */
-  private firstHeard(state: NodeState): string | undefined {
-    const isHeard = (name: string) => this.classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
+  #firstHeard(state: NodeState): string | undefined {
+    const isHeard = (name: string) => this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
     // Another tab does not count as the server, unless it reaches that.
     const isSource = (name: string) => !awaitsServer(state) || name === state.outbox.upstream
     return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && isHeard(name))

@@ -11,11 +11,11 @@ const sliceMs = 4
 
 /** Processes events in the order in which they arrived. */
 export class InboundQueue<Event> {
-  private readonly events = new Queue<Event>()
-  private whenIdle: (() => void)[] | undefined
-  private isScheduled = false
-  private isPaused = false
-  private isStopped = false
+  readonly #events = new Queue<Event>()
+  #whenIdle: (() => void)[] | undefined
+  #isScheduled = false
+  #isPaused = false
+  #isStopped = false
 
   /**
    * @param take is called with each event; it must not throw.
@@ -28,59 +28,60 @@ export class InboundQueue<Event> {
   ) {}
 
   push(event: Event): void {
-    if (this.isStopped) return
-    this.events.push(event)
-    this.schedule()
+    if (this.#isStopped) return
+    this.#events.push(event)
+    this.#schedule()
   }
 
   /** Calls `run` once nothing waits. */
   idle(run: () => void): void {
-    if (this.events.first() === undefined) run()
-    else this.whenIdle = [...(this.whenIdle ?? []), run]
+    if (this.#events.first() === undefined) run()
+    else this.#whenIdle = [...(this.#whenIdle ?? []), run]
   }
 
   /** Called within `take`: keeps this event first in the queue, and takes none until `resume`. */
   pause(): void {
-    this.isPaused = true
+    this.#isPaused = true
   }
 
   resume(): void {
-    this.isPaused = false
-    this.schedule()
+    this.#isPaused = false
+    this.#schedule()
   }
 
   stop(): void {
-    this.isStopped = true
-    this.events.clear()
-    this.schedule()
+    this.#isStopped = true
+    this.#events.clear()
+    this.#schedule()
   }
 
-  private slice(): void {
-    const { clock, events } = this
-    this.isScheduled = false
+  #slice(): void {
+    const { clock } = this
+    const events = this.#events
+    this.#isScheduled = false
     const endMs = clock.monotonicMs() + sliceMs
-    while (events.first() !== undefined && !this.isPaused) {
+    while (events.first() !== undefined && !this.#isPaused) {
       try {
         this.take(events.first() as Event)
       } finally {
         // An event is never repeated because one of its effects has thrown.
-        if (!this.isPaused) events.shift()
+        if (!this.#isPaused) events.shift()
       }
       if (clock.monotonicMs() >= endMs) break
     }
     this.rest()
-    this.schedule()
+    this.#schedule()
   }
 
   /** Plans the next slice, or calls those that wait for the queue to be empty. */
-  private schedule(): void {
-    if (this.events.first() === undefined) {
-      const due = this.whenIdle
-      this.whenIdle = undefined
+  #schedule(): void {
+    if (this.#events.first() === undefined) {
+      const due = this.#whenIdle
+      this.#whenIdle = undefined
       if (due !== undefined) for (const run of due) run()
-    } else if (!this.isScheduled && !this.isPaused) {
-      this.isScheduled = true
-      afterTurn(() => this.slice())
+    } else if (!this.#isScheduled && !this.#isPaused) {
+      this.#isScheduled = true
+      afterTurn(() => this.#slice())
     }
   }
 }

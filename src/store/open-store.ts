@@ -58,10 +58,10 @@ export class OpenStore implements StoreContext, ReportSource {
   read: (() => { readonly [name: string]: never }) | undefined
   /** The imports that wait for code, once there was one. */
   imports: Suspended | undefined
-  private readonly caughtUp: FirstSyncWatch
+  readonly #caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */
-  private report: Report | undefined
-  private closing: Promise<void> | undefined
+  #report: Report | undefined
+  #closing: Promise<void> | undefined
 
   constructor(
     readonly plan: Plan,
@@ -81,7 +81,7 @@ export class OpenStore implements StoreContext, ReportSource {
     this.relay = this.engines?.relay
     if (options.rules && !options.authorize)
       this.preview = options.rules.preview(this, rejection => this.refusals.rejected(rejection))
-    this.caughtUp = new FirstSyncWatch(!this.isWaitedFor && !this.relay, plan.causal.children.length > 0)
+    this.#caughtUp = new FirstSyncWatch(!this.isWaitedFor && !this.relay, plan.causal.children.length > 0)
   }
 
   currentNode(): NodeInstance {
@@ -135,7 +135,7 @@ export class OpenStore implements StoreContext, ReportSource {
   settled(): void {
     this.engines?.look()
     this.firstSync()
-    this.report?.settle()
+    this.#report?.settle()
     this.waiters.settle()
     this.watchers.tell()
   }
@@ -149,12 +149,12 @@ export class OpenStore implements StoreContext, ReportSource {
   }
 
   firstSync(): FirstSync {
-    return this.caughtUp.look(this.state(), this.engines)
+    return this.#caughtUp.look(this.state(), this.engines)
   }
 
   status(): StoreStatus {
-    this.report ??= report(this)
-    return this.report.status()
+    this.#report ??= report(this)
+    return this.#report.status()
   }
 
   close(): Promise<void> {
@@ -173,17 +173,17 @@ export class OpenStore implements StoreContext, ReportSource {
       })
     this.isClosed = true
     const done = ok(undefined)
-    const check = () => (this.isDrained() ? done : undefined)
+    const check = () => (this.#isDrained() ? done : undefined)
     const end = () => Promise.all([supervisor.end(), this.relay?.end()])
     const closeEngines = () => engines?.close()
     // A connected server gets the time to decide about the pending changes.
-    this.closing ??= (check() ? end() : waiters.wait({ check, over: () => done, deadline: drainMs }).then(end))
+    this.#closing ??= (check() ? end() : waiters.wait({ check, over: () => done, deadline: drainMs }).then(end))
       .finally(() => waiters.end('The store was closed.'))
       .then(closeEngines, closeEngines)
-    return this.closing
+    return this.#closing
   }
 
-  private isDrained(): boolean {
+  #isDrained(): boolean {
     const state = this.state()
     return !reachesServer(state) || classes.every(of => !hasDots(unsentDots(state, this.plan, of)))
   }

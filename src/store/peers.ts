@@ -54,18 +54,18 @@ export class Peers implements LinkEvents, ShellPeers {
   access: Access | undefined
   /** Why a peer was refused last, or refused this store. */
   lastRefusal: string | undefined
-  private readonly limits: Limits
+  readonly #limits: Limits
   /** The links of the last broadcast. Looking up a thousand of them takes longer than all else that is done for each. */
-  private reached: (Link | undefined)[] | undefined
-  private stops: readonly (() => Promise<void>)[] = []
-  private hasToldLong = false
+  #reached: (Link | undefined)[] | undefined
+  #stops: readonly (() => Promise<void>)[] = []
+  #hasToldLong = false
 
   constructor(
     private readonly host: StoreHost,
     private readonly shell: Shell,
   ) {
     const { limits } = host.options
-    this.limits = limits === undefined ? usualLimits : messageLimits(limits)
+    this.#limits = limits === undefined ? usualLimits : messageLimits(limits)
   }
 
   /** Starts all transports. If one fails, it stops the others and rejects with that error. It may then be called again. */
@@ -84,7 +84,7 @@ export class Peers implements LinkEvents, ShellPeers {
         }),
     }
     const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
-    this.stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
+    this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
     const broken = begun.find(each => each.status === 'rejected')
     if (broken === undefined) return
     await this.pause()
@@ -93,8 +93,8 @@ export class Peers implements LinkEvents, ShellPeers {
 
   /** Closes all connections until the next start. What was sent before still leaves. */
   async pause(): Promise<void> {
-    const { stops } = this
-    this.stops = []
+    const stops = this.#stops
+    this.#stops = []
     await Promise.allSettled(stops.map(stop => stop()))
   }
 
@@ -107,7 +107,7 @@ export class Peers implements LinkEvents, ShellPeers {
   /** Sends nothing more: the next instance sends the rest. */
   mute(): void {
     this.names.clear()
-    this.reached = undefined
+    this.#reached = undefined
   }
 
   members(): readonly string[] {
@@ -126,15 +126,15 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   send(to: string, message: NodeMessage): void {
-    const link = this.linkTo(to)
+    const link = this.#linkTo(to)
     if (link === undefined) return
     const { observer, onError } = this.host
     const bytes = link.codec.encode(message)
     const { messageBytesMax } = link.setup.limits
     if (bytes.length > messageBytesMax) {
       // It would end the connection each time, and everything else with it.
-      if (!this.hasToldLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
-      this.hasToldLong = true
+      if (!this.#hasToldLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
+      this.#hasToldLong = true
     } else if (link.outbound.isDue(message, bytes.length)) {
       observer?.transferred?.('sent', bytes.length)
       observer?.sending?.(message)
@@ -145,9 +145,9 @@ export class Peers implements LinkEvents, ShellPeers {
   broadcast({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): void {
     const { observer } = this.host
     for (let i = 0; i < to.length; i++) {
-      this.reached ??= new Array(to.length)
-      const { reached } = this
-      if (reached[i]?.name !== to[i]) reached[i] = this.linkTo(to[i] as string)
+      this.#reached ??= new Array(to.length)
+      const reached = this.#reached
+      if (reached[i]?.name !== to[i]) reached[i] = this.#linkTo(to[i] as string)
       const link = reached[i]
       if (link === undefined) continue
       const bytes = link.codec.changes(of, message, lives[i] as number)
@@ -187,11 +187,11 @@ export class Peers implements LinkEvents, ShellPeers {
 
   connected(peer: LinkedPeer): void {
     this.names.add(peer.name)
-    this.follow(peer, true)
+    this.#follow(peer, true)
   }
 
   permitted(peer: LinkedPeer): void {
-    this.follow(peer, false)
+    this.#follow(peer, false)
   }
 
   pressed(peer: string, isSlow: boolean): void {
@@ -202,7 +202,7 @@ export class Peers implements LinkEvents, ShellPeers {
     const { known, names } = this
     const last = known.get(peer) as Known
     names.delete(peer)
-    this.reached = undefined
+    this.#reached = undefined
     known.delete(peer)
     known.set(peer, { ...last, ended: { reason, heardMs } })
     for (const name of known.keys()) {
@@ -215,24 +215,24 @@ export class Peers implements LinkEvents, ShellPeers {
   message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
     this.host.observer?.transferred?.('received', bytes.length)
     try {
-      const event = this.eventOf(from, bytes, codec)
+      const event = this.#eventOf(from, bytes, codec)
       if (event !== undefined) this.shell.inbound.push(event)
     } catch (error) {
       if (!(error instanceof NotLoadedError)) throw error
       // The message keeps its place in the queue. The transport may reuse its buffer.
       const kept = new Uint8Array(bytes)
-      this.shell.inbound.push(() => this.lateEventOf(from, kept, codec))
+      this.shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
     }
   }
 
-  private linkTo(peer: string): Link | undefined {
+  #linkTo(peer: string): Link | undefined {
     return this.names.has(peer) && !this.isUnmet(peer) ? this.links.to(peer) : undefined
   }
 
   /** Returns undefined for a kind of message that only a newer program knows. */
-  private eventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+  #eventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
     try {
-      const message = codec.decode(bytes, this.limits)
+      const message = codec.decode(bytes, this.#limits)
       return message && { kind: 'message', from, message }
     } catch (error) {
       if (error instanceof DecodeError && error.code === 'upgrade') return undefined
@@ -241,9 +241,9 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   /** Decodes a message of a part that had to be loaded first. */
-  private lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+  #lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
     try {
-      return this.eventOf(from, bytes, codec)
+      return this.#eventOf(from, bytes, codec)
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       this.disconnect(from, `input was refused: ${error.message}`)
@@ -252,7 +252,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   /** Records the permissions of a connection. The node meets the peer again if the two sync other fields from now on. */
-  private follow(peer: LinkedPeer, isNew: boolean): void {
+  #follow(peer: LinkedPeer, isNew: boolean): void {
     const { plan, rights } = this.host
     const { inbound } = this.shell
     const { name, role, hasOutbox, isDialed, received } = peer
@@ -267,7 +267,7 @@ export class Peers implements LinkEvents, ShellPeers {
     }
     const unmet = (last?.unmet ?? 0) + 1
     this.known.set(name, { isClient: role === 'client', unmet, hidden: hidden.join('\n'), ended: undefined })
-    this.reached = undefined
+    this.#reached = undefined
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     inbound.push({ kind: 'connected', peer: name, hasOutbox, isDialed, writable, ...about })

@@ -6,30 +6,30 @@ interface Cell<Item> {
 }
 
 export class Queue<Item> {
-  private head: Cell<Item> | undefined
-  private tail: Cell<Item> | undefined
+  #head: Cell<Item> | undefined
+  #tail: Cell<Item> | undefined
 
   /** Returns the oldest item, or undefined if the queue is empty. */
   first(): Item | undefined {
-    return this.head?.item
+    return this.#head?.item
   }
 
   push(item: Item): void {
     const cell = { item, next: undefined }
-    if (this.tail === undefined) this.head = cell
-    else this.tail.next = cell
-    this.tail = cell
+    if (this.#tail === undefined) this.#head = cell
+    else this.#tail.next = cell
+    this.#tail = cell
   }
 
   /** Removes and returns the oldest item. */
   shift(): Item | undefined {
-    const { head } = this
-    if (head === this.tail) this.clear()
-    else this.head = head?.next
+    const head = this.#head
+    if (head === this.#tail) this.clear()
+    else this.#head = head?.next
     return head?.item
   }
 
   clear(): void {
-    this.head = this.tail = undefined
+    this.#head = this.#tail = undefined
   }
 }

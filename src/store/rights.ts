@@ -34,7 +34,7 @@ export class Rights {
   /** The latest grant from a server. Undefined until one arrives. */
   grant: Grant | undefined
   /** By the label of the connection: a server may have another name after each start. */
-  private readonly servers = new FewMap<string, ServerRights>()
+  readonly #servers = new FewMap<string, ServerRights>()
 
   constructor(private readonly host: RightsHost) {}
 
@@ -42,7 +42,8 @@ export class Rights {
   follow(peer: LinkedPeer): void {
     if (!isGranting(peer)) return
     const { name, label, received } = peer
-    const { servers, host } = this
+    const { host } = this
+    const servers = this.#servers
     const denied = received === undefined ? none : deniedIn(host.plan, received)
     servers.delete(label)
     servers.set(label, { name, denied })
@@ -56,7 +57,7 @@ export class Rights {
   /** Returns the reason why a field is read-only, or undefined if it is writable. */
   problemOf(field: string): string | undefined {
     if (!this.readOnly.includes(field)) return undefined
-    const names = [...new Set(Array.from(this.servers.values(), ({ name }) => show(name)))].join(', ')
+    const names = [...new Set(Array.from(this.#servers.values(), ({ name }) => show(name)))].join(', ')
     return `${field}: this field is read-only, because the server ${names} has not granted permission to change it. Check status().readOnly first.`
   }
 

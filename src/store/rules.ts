@@ -51,10 +51,10 @@ const none: KnownPeer['before'] = []
 export class RuledAccess implements Access {
   readonly gate: Access['gate']
   readonly changeFilter: ChangeFilter
-  private readonly known = new FewMap<string, KnownPeer>()
-  private count = 0
+  readonly #known = new FewMap<string, KnownPeer>()
+  #count = 0
   /** The classes of data in which `canApply` has forbidden changes of a server. */
-  private apart: FewSet<string> | undefined
+  #apart: FewSet<string> | undefined
 
   constructor(
     private readonly parts: AccessParts,
@@ -63,17 +63,18 @@ export class RuledAccess implements Access {
   ) {
     const { authorize, canApply } = parts.options
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
-    this.gate = authorize && gateOf((connection, hello) => this.admitted(authorize, connection, hello))
-    this.changeFilter = (came, isOfRights = false) => this.problemOf(came, isOfRights, allows)
+    this.gate = authorize && gateOf((connection, hello) => this.#admitted(authorize, connection, hello))
+    this.changeFilter = (came, isOfRights = false) => this.#problemOf(came, isOfRights, allows)
   }
 
   follow({ name, given, role }: LinkedPeer, isNew: boolean): void {
-    const { known, peers } = this
+    const { peers } = this
+    const known = this.#known
     const last = known.get(name)
     const before = last !== undefined && peers.isUnmet(name) ? last.before : none
     known.delete(name)
     known.set(name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
-    if (++this.count % goneMax > 0) return
+    if (++this.#count % goneMax > 0) return
     // A connected peer is never forgotten, however many names others use.
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
   }
@@ -85,14 +86,14 @@ export class RuledAccess implements Access {
         : permissions === false
           ? undefined
           : checkedGrant(permissions, 'permit got', this.parts.plan)
-    const known = this.known.get(peer)
-    if (given === undefined && known !== undefined) this.known.set(peer, { ...known, given })
+    const known = this.#known.get(peer)
+    if (given === undefined && known !== undefined) this.#known.set(peer, { ...known, given })
     invariant(permit(links, peer, given), 'argument', () => {
       return `permit: no peer ${show(peer)} is connected. See status().peers for the names.`
     })
   }
 
-  private admitted(
+  #admitted(
     authorize: NonNullable<StoreOptions['authorize']>,
     connection: Connection,
     hello: Hello,
@@ -100,19 +101,19 @@ export class RuledAccess implements Access {
     // Of the hello only this: its credentials must not stay in memory until there is an answer.
     const { name } = hello
     return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
-      .then(answer => this.admission(answer, name))
+      .then(answer => this.#admission(answer, name))
       .catch(error => {
         this.parts.onError(error)
         return false
       })
   }
 
-  private admission(answer: unknown, name: string): Admission {
+  #admission(answer: unknown, name: string): Admission {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
     if (isRefusal(answer)) return checkedRefusal(answer)
     const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
     // Unless `authorize` checks names, one user could otherwise push another off the server.
-    const present = this.peers.names.has(name) ? this.known.get(name)?.given?.user : undefined
+    const present = this.peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
     return grant.members || !this.peers.members().includes(name)
       ? grant
@@ -120,32 +121,32 @@ export class RuledAccess implements Access {
   }
 
   /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
-  private isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
+  #isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
     return given.forward || (given === everything && (role === 'server' || this.peers.members().includes(name)))
   }
 
   /** @param allows `canApply`, if there is one. */
-  private problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
+  #problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
     const { options, plan } = this.parts
     const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
-    const peer = this.known.get(change.from)
+    const peer = this.#known.get(change.from)
     const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
     if (isOfRights) return undefined
-    const isBelieved = peer !== undefined && this.isBelieved(change.from, peer)
+    const isBelieved = peer !== undefined && this.#isBelieved(change.from, peer)
     // Other servers have applied the rules to the changes of their clients.
-    const broken = isBelieved ? undefined : this.brokenRule(change, peer?.given?.user)
+    const broken = isBelieved ? undefined : this.#brokenRule(change, peer?.given?.user)
     if (broken !== undefined || allows === undefined) return broken
     const writers = [...new Set([...change.writers, change.from])]
     const reason = allows(isBelieved ? change : { ...change, writers })
-    if (reason !== undefined && peer?.role === 'server') this.tellApart(migrated(change, plan))
+    if (reason !== undefined && peer?.role === 'server') this.#tellApart(migrated(change, plan))
     return reason
   }
 
   /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
-  private brokenRule(stored: FilteredChange, user: unknown): string | undefined {
+  #brokenRule(stored: FilteredChange, user: unknown): string | undefined {
     const { options, plan, onError } = this.parts
     if (options.rules === undefined || options.authorize === undefined) return undefined
     const { of, data, value, before = () => undefined } = migrated(stored, plan)
@@ -164,10 +165,10 @@ export class RuledAccess implements Access {
   }
 
   /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
-  private tellApart({ of, from, data }: IncomingChange): void {
-    this.apart ??= new FewSet()
-    if (this.apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
-    this.apart.add(of)
+  #tellApart({ of, from, data }: IncomingChange): void {
+    this.#apart ??= new FewSet()
+    if (this.#apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
+    this.#apart.add(of)
     this.parts.onError(
       new Error(
         `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so this store stops receiving its ${of} data. Return true for changes from servers, and set canApply on the server.`,

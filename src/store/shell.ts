@@ -63,61 +63,61 @@ export class Shell {
   readonly inbound: InboundQueue<Inbound>
   /** The steps that wait for code, once there was one. */
   suspended: Suspended | undefined
-  private node!: NodeMachine
-  private peers!: ShellPeers
-  private disk!: Disk
-  private waiting: NodeEffect[] = []
-  private isStepping = false
-  private isSettling = false
-  private isStopped = false
-  private readonly timers: Timers
+  #node!: NodeMachine
+  #peers!: ShellPeers
+  #disk!: Disk
+  #waiting: NodeEffect[] = []
+  #isStepping = false
+  #isSettling = false
+  #isStopped = false
+  readonly #timers: Timers
 
   constructor(private readonly host: StoreHost) {
-    this.timers = new Timers(host.clock, (timer, detail) => this.happen({ kind: 'timer', timer, detail }))
+    this.#timers = new Timers(host.clock, (timer, detail) => this.#happen({ kind: 'timer', timer, detail }))
     this.inbound = new InboundQueue<Inbound>(
       host.clock,
-      event => this.take(event),
-      () => this.settle(),
+      event => this.#take(event),
+      () => this.#settle(),
     )
   }
 
   /** Throws if the node cannot start with these records. Nothing was written then. */
   start(node: NodeMachine, peers: ShellPeers, disk: Disk, start: ShellStart): void {
-    this.node = node
-    this.peers = peers
-    this.disk = disk
+    this.#node = node
+    this.#peers = peers
+    this.#disk = disk
     this.state = node.initial
-    this.stepNow({ kind: 'start', ...start })
-    this.schedule()
+    this.#stepNow({ kind: 'start', ...start })
+    this.#schedule()
   }
 
   parts(): readonly Part[] {
-    return this.node.partsIn(this.state)
+    return this.#node.partsIn(this.state)
   }
 
   /** Makes a request that is answered in the same step, such as a change. */
   request(request: NodeRequest, wallMs: number = this.host.clock.wallMs()): Outcome<NodeReply> | undefined {
     const { clock, random } = this.host
     const monotonicMs = clock.monotonicMs()
-    const effects = this.step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
-    this.schedule()
+    const effects = this.#step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
+    this.#schedule()
     for (const effect of effects) if (effect.kind === 'reply' && effect.operation === atOnce) return effect.outcome
     return undefined
   }
 
   /** Makes a request that is answered later, through the store's `questions`. */
   ask(operation: OperationId, request: NodeRequest, isRetry: boolean): void {
-    this.happen({ kind: 'request', operation, request, isRetry })
+    this.#happen({ kind: 'request', operation, request, isRetry })
   }
 
   /** Lets the node write what it has gathered, because it ends. */
   write(): void {
-    this.command('save', 'leave')
+    this.#command('save', 'leave')
   }
 
   /** Lets the node send what it has gathered, and tell its peers that it leaves. */
   quit(): void {
-    this.command('flush', 'quit')
+    this.#command('flush', 'quit')
   }
 
   /** Returns the requests that repeat what `quit` withdraws, such as presence. */
@@ -127,108 +127,109 @@ export class Shell {
 
   /** Reports that all writes up to this token are durable. */
   saved(token: number): void {
-    this.happen({ kind: 'persisted', token })
+    this.#happen({ kind: 'persisted', token })
   }
 
   /** Runs the remaining effects, and stops. */
   stop(): void {
-    this.settle()
-    this.isStopped = true
-    this.timers.stop()
+    this.#settle()
+    this.#isStopped = true
+    this.#timers.stop()
     this.inbound.stop()
     this.suspended?.stop()
-    this.waiting = []
+    this.#waiting = []
   }
 
   /** Happenings are made for one call each, so they become the event. */
-  private stepNow(happening: Happening): void {
+  #stepNow(happening: Happening): void {
     const { clock, random } = this.host
     const moment = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs(), random: random() }
-    this.step(Object.assign(happening, moment) as NodeEvent)
+    this.#step(Object.assign(happening, moment) as NodeEvent)
   }
 
   /** One step. What it asks for is done later, in the order of the steps. */
-  private step(event: NodeEvent): readonly NodeEffect[] {
-    if (this.isStepping)
+  #step(event: NodeEvent): readonly NodeEffect[] {
+    if (this.#isStepping)
       throw new InvariantError(
         'edit-outside-change',
         'A recipe cannot call the store. Move the call before or after the change.',
       )
-    this.isStepping = true
+    this.#isStepping = true
     try {
-      const next = this.node.step(this.state, event)
+      const next = this.#node.step(this.state, event)
       this.state = next.state
-      for (let i = 0; i < next.effects.length; i++) this.waiting.push(next.effects[i] as NodeEffect)
+      for (let i = 0; i < next.effects.length; i++) this.#waiting.push(next.effects[i] as NodeEffect)
       return next.effects
     } finally {
-      this.isStepping = false
+      this.#isStepping = false
     }
   }
 
-  private command(...kinds: readonly string[]): void {
-    for (const kind of kinds) this.happen({ kind: 'request', operation: atOnce, request: { kind } })
-    this.drain()
+  #command(...kinds: readonly string[]): void {
+    for (const kind of kinds) this.#happen({ kind: 'request', operation: atOnce, request: { kind } })
+    this.#drain()
   }
 
   /** A happening that lacks code is repeated later; others go on. */
-  private happen(happening: Happening): void {
-    if (this.isStopped) return
+  #happen(happening: Happening): void {
+    if (this.#isStopped) return
     try {
-      this.stepNow(happening)
+      this.#stepNow(happening)
     } catch (error) {
-      if (error instanceof NotLoadedError) this.suspend(error, () => this.happen(happening))
+      if (error instanceof NotLoadedError) this.#suspend(error, () => this.#happen(happening))
       else this.host.onError(error)
     }
-    this.schedule()
+    this.#schedule()
   }
 
   /** Events of connections keep their order, so all of them wait while one lacks code. */
-  private take(inbound: Inbound): void {
+  #take(inbound: Inbound): void {
     try {
       const event = typeof inbound === 'function' ? inbound() : inbound
-      if (event !== undefined) this.stepNow(event)
+      if (event !== undefined) this.#stepNow(event)
     } catch (error) {
       if (error instanceof NotLoadedError) {
         this.inbound.pause()
-        this.suspend(error, () => this.inbound.resume())
+        this.#suspend(error, () => this.inbound.resume())
         return
       }
       this.host.onError(error)
     }
-    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.peers.met(inbound.peer)
-    this.drain()
+    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.#peers.met(inbound.peer)
+    this.#drain()
   }
 
-  private suspend(missing: NotLoadedError, resume: () => void): void {
+  #suspend(missing: NotLoadedError, resume: () => void): void {
     this.suspended ??= suspended(this.host.clock, this.host.onError)
     this.suspended.add(missing, resume)
   }
 
-  private schedule(): void {
-    if (this.isSettling) return
-    this.isSettling = true
-    soon(() => this.settle())
+  #schedule(): void {
+    if (this.#isSettling) return
+    this.#isSettling = true
+    soon(() => this.#settle())
   }
 
-  private settle(): void {
-    this.isSettling = false
-    if (this.isStopped) return
-    this.drain()
+  #settle(): void {
+    this.#isSettling = false
+    if (this.#isStopped) return
+    this.#drain()
     this.host.settled()
   }
 
-  private drain(): void {
+  #drain(): void {
     // What is done may cause more: a disk in memory answers at once.
-    while (this.waiting.length > 0) {
-      const now = this.waiting
-      this.waiting = []
-      for (const effect of now) this.run(effect)
+    while (this.#waiting.length > 0) {
+      const now = this.#waiting
+      this.#waiting = []
+      for (const effect of now) this.#run(effect)
     }
-    this.disk.flush()
+    this.#disk.flush()
   }
 
-  private run(effect: NodeEffect): void {
-    const { host, peers } = this
+  #run(effect: NodeEffect): void {
+    const { host } = this
+    const peers = this.#peers
     switch (effect.kind) {
       case 'send':
         peers.send(effect.to, effect.message)
@@ -237,13 +238,13 @@ export class Shell {
         peers.broadcast(effect)
         break
       case 'timer':
-        this.timers.set(effect.timer, effect.afterMs, effect.detail)
+        this.#timers.set(effect.timer, effect.afterMs, effect.detail)
         break
       case 'cancel':
-        this.timers.cancel(effect.timer)
+        this.#timers.cancel(effect.timer)
         break
       case 'persist':
-        this.disk.put(effect.key, effect.value, effect.token)
+        this.#disk.put(effect.key, effect.value, effect.token)
         break
       case 'disconnect':
         peers.disconnect(effect.peer, effect.reason)

@@ -35,22 +35,22 @@ export class Supervisor implements OwnRoom, PageHost {
   room: string | undefined
   isAway = false
   /** The name of this store once it is known: without `replica` the storage may have one. */
-  private own: string | undefined
-  private waiting: WaitingForLock | undefined
+  #own: string | undefined
+  #waiting: WaitingForLock | undefined
   /** A change of instances that is under way. */
-  private changing = Promise.resolve()
-  private retryMs = retryMsMin
-  private cancelRetry = nothing
-  private cancelConnect = nothing
-  private isEnding = false
-  private isOver = false
+  #changing = Promise.resolve()
+  #retryMs = retryMsMin
+  #cancelRetry = nothing
+  #cancelConnect = nothing
+  #isEnding = false
+  #isOver = false
   /** Why the storage cannot be used: it was given back when it became free, or it did not reopen. */
-  private refused: string | undefined
-  private readonly unsubscribe: () => void
+  #refused: string | undefined
+  readonly #unsubscribe: () => void
 
   constructor(private readonly host: StoreHost) {
-    this.own = host.options.replica
-    this.unsubscribe = followPage(host.page, this)
+    this.#own = host.options.replica
+    this.#unsubscribe = followPage(host.page, this)
   }
 
   /**
@@ -60,11 +60,11 @@ export class Supervisor implements OwnRoom, PageHost {
    */
   async begin(room?: string): Promise<void> {
     this.room = room
-    const begun = this.changing.then(async () => {
-      await this.startOrClose(await this.take())
+    const begun = this.#changing.then(async () => {
+      await this.#startOrClose(await this.#take())
       await this.instance.peers.start()
     })
-    this.changing = begun.catch(nothing)
+    this.#changing = begun.catch(nothing)
     try {
       await begun
     } catch (error) {
@@ -76,50 +76,50 @@ export class Supervisor implements OwnRoom, PageHost {
   /** Saves what can be saved, and ends everything. */
   async end(): Promise<void> {
     const { plan, onError } = this.host
-    this.isEnding = true
-    this.unsubscribe()
-    this.cancelRetry()
-    this.cancelConnect()
-    this.waiting?.cancel()
+    this.#isEnding = true
+    this.#unsubscribe()
+    this.#cancelRetry()
+    this.#cancelConnect()
+    this.#waiting?.cancel()
     // A storage that is opened again may never answer.
-    await this.atMost(this.changing)
+    await this.#atMost(this.#changing)
     if (this.instance === undefined) return
     const { peers, shell } = this.instance
     shell.quit()
-    if (shell.suspended !== undefined) await this.atMost(shell.suspended.settled())
+    if (shell.suspended !== undefined) await this.#atMost(shell.suspended.settled())
     // Not every transport sends what waits before it closes.
     await new Promise<void>(afterTurn)
     const elsewhere = classes.map(of => heldElsewhere(shell.state, plan, of))
     await peers.stop('closed')
-    await this.atMost(saved(this.instance))
-    if (this.storage().kind === 'failing' || this.waiting !== undefined) {
-      await this.atMost(this.lastTry().catch(nothing))
-      await this.atMost(saved(this.instance))
+    await this.#atMost(saved(this.instance))
+    if (this.storage().kind === 'failing' || this.#waiting !== undefined) {
+      await this.#atMost(this.#lastTry().catch(nothing))
+      await this.#atMost(saved(this.instance))
     }
-    this.isOver = true
+    this.#isOver = true
     const last = this.instance
     last.shell.stop()
     const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
     if (unsaved !== undefined) onError(unsaved)
-    await this.atMost(last.disk.close().catch(nothing))
+    await this.#atMost(last.disk.close().catch(nothing))
   }
 
   storage(): StorageStatus {
     const { storage } = this.host.options
     if (storage === undefined) return { kind: 'memory' }
     const { label } = storage
-    if (this.waiting !== undefined) return { kind: 'waiting', label }
-    const reason = this.refused ?? this.instance?.disk.failure
+    if (this.#waiting !== undefined) return { kind: 'waiting', label }
+    const reason = this.#refused ?? this.instance?.disk.failure
     return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
   }
 
   /** A write failed. The instance goes on in memory until the storage takes writes again. */
   failed(): void {
     this.host.settled()
-    if (this.isResting()) return
-    this.cancelRetry()
-    this.cancelRetry = this.host.clock.after(this.retryMs, () => this.enqueue(() => this.regain()), false)
-    this.retryMs = Math.min(this.retryMs * 2, retryMsMax)
+    if (this.#isResting()) return
+    this.#cancelRetry()
+    this.#cancelRetry = this.host.clock.after(this.#retryMs, () => this.enqueue(() => this.#regain()), false)
+    this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
   }
 
   /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
@@ -130,24 +130,24 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   enqueue(run: () => Promise<void>): void {
-    this.changing = this.changing.then(run).catch(this.host.onError)
+    this.#changing = this.#changing.then(run).catch(this.host.onError)
   }
 
   async goOn(): Promise<void> {
     const before = this.instance
     this.stopWaiting()
-    if (this.host.options.storage !== undefined) await this.regain(true)
+    if (this.host.options.storage !== undefined) await this.#regain(true)
     // Without a storage, or while it cannot be had, the same instance goes on.
-    if (before === this.instance) await this.connect(before, retryMsMin)
+    if (before === this.instance) await this.#connect(before, retryMsMin)
   }
 
   /** Returns true while nothing may be opened. */
-  private isResting(): boolean {
-    return this.isEnding || this.isAway
+  #isResting(): boolean {
+    return this.#isEnding || this.isAway
   }
 
   /** A disk that does not answer at all is given up. */
-  private atMost(work: Promise<void> | undefined): Promise<void> {
+  #atMost(work: Promise<void> | undefined): Promise<void> {
     let cancel = nothing
     const late = new Promise<void>(resolve => {
       cancel = this.host.clock.after(diskMsMax, resolve, true)
@@ -156,30 +156,30 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   stopWaiting(): void {
-    this.waiting?.cancel()
-    this.waiting = undefined
+    this.#waiting?.cancel()
+    this.#waiting = undefined
   }
 
   /** The name of the next instance: another one while somebody else holds the storage. */
-  private nameOf(session: StorageSession | undefined): string {
+  #nameOf(session: StorageSession | undefined): string {
     const { plan, options, random } = this.host
     const { replica, members = [] } = options
-    if (this.waiting !== undefined) return this.own === undefined ? newName(random) : nameBeside(this.own, random)
-    const stored = session && (storedName(session) ?? this.own ?? memberName(session, members))
-    this.own = replica ?? stored ?? this.own ?? newName(random)
-    checkMembership(plan, options, this.own)
-    return this.own
+    if (this.#waiting !== undefined) return this.#own === undefined ? newName(random) : nameBeside(this.#own, random)
+    const stored = session && (storedName(session) ?? this.#own ?? memberName(session, members))
+    this.#own = replica ?? stored ?? this.#own ?? newName(random)
+    checkMembership(plan, options, this.#own)
+    return this.#own
   }
 
   /** An instance with a storage, or without one, in place of the instance before. */
-  private start(session: StorageSession | undefined): void {
+  #start(session: StorageSession | undefined): void {
     const { host, instance } = this
     const stored = session && storedRoom(session, this.room, host.options)
-    const name = this.nameOf(session)
+    const name = this.#nameOf(session)
     const next = startInstance(host, name, session, this, instance?.shell.state)
     // Not before: of a storage that this schema does not fit nothing is changed.
-    if (session !== undefined && this.own !== undefined) keepName(session, this.own)
-    this.refused = undefined
+    if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
+    this.#refused = undefined
     this.room ??= stored
     if (this.room !== undefined && stored === undefined) {
       // A new room's first changes must not queue behind this write, which `save` delays.
@@ -187,11 +187,11 @@ export class Supervisor implements OwnRoom, PageHost {
       else next.disk.keep(roomRecord(this.room))
     }
     if (instance === undefined) this.instance = next
-    else this.handOver(instance, next)
+    else this.#handOver(instance, next)
   }
 
   /** Ends an instance, and passes on what only it knows. */
-  private handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
+  #handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
     const withdrawn = shell.resumeRequests()
     // Under another name it would seem to be there twice. The next instance tells its peers of both in one message.
     if (name !== next.name) {
@@ -207,12 +207,12 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   /** What does not start gives the storage back. */
-  private async startOrClose(session: StorageSession | undefined): Promise<void> {
+  async #startOrClose(session: StorageSession | undefined): Promise<void> {
     try {
       await withCode(() => {
         // The store may have been closed while code was loaded for these records.
-        invariant(!this.isOver, 'closed', () => 'The store was closed before it could use its storage.')
-        this.start(session)
+        invariant(!this.#isOver, 'closed', () => 'The store was closed before it could use its storage.')
+        this.#start(session)
       })
     } catch (error) {
       await session?.close().catch(nothing)
@@ -222,84 +222,84 @@ export class Supervisor implements OwnRoom, PageHost {
     if (shell.state.handover?.found === undefined) return
     // Else what is changed first would need a new writer.
     await new Promise<void>(soon)
-    await this.atMost(disk.writing)
+    await this.#atMost(disk.writing)
   }
 
-  private async replace(session: StorageSession | undefined): Promise<void> {
+  async #replace(session: StorageSession | undefined): Promise<void> {
     const before = this.instance
-    await this.startOrClose(session)
+    await this.#startOrClose(session)
     await before.peers.stop('restarting')
-    await this.connect(this.instance, retryMsMin)
+    await this.#connect(this.instance, retryMsMin)
   }
 
   /** Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone. */
-  private async connect(next: NodeInstance, againMs: number): Promise<void> {
-    if (this.isResting() || next !== this.instance) return
+  async #connect(next: NodeInstance, againMs: number): Promise<void> {
+    if (this.#isResting() || next !== this.instance) return
     try {
       await next.peers.start()
     } catch (error) {
       // Once is enough.
       if (againMs === retryMsMin) this.host.onError(error)
-      const again = () => this.enqueue(() => this.connect(next, Math.min(againMs * 2, retryMsMax)))
-      this.cancelConnect = this.host.clock.after(againMs, again, false)
+      const again = () => this.enqueue(() => this.#connect(next, Math.min(againMs * 2, retryMsMax)))
+      this.#cancelConnect = this.host.clock.after(againMs, again, false)
     }
   }
 
   /** Takes the storage, or a place in the queue for it. */
-  private async take(): Promise<StorageSession | undefined> {
-    const opened = await this.host.options.storage?.open(session => this.enqueue(() => this.freed(session)))
+  async #take(): Promise<StorageSession | undefined> {
+    const opened = await this.host.options.storage?.open(session => this.enqueue(() => this.#freed(session)))
     if (opened === undefined || 'records' in opened) return opened
-    this.waiting = opened
+    this.#waiting = opened
     return undefined
   }
 
-  private async freed(session: StorageSession): Promise<void> {
-    if (this.isResting()) return session.close()
-    this.waiting = undefined
+  async #freed(session: StorageSession): Promise<void> {
+    if (this.#isResting()) return session.close()
+    this.#waiting = undefined
     try {
-      await this.replace(session)
+      await this.#replace(session)
     } catch (error) {
-      this.refuse(error)
+      this.#refuse(error)
       this.host.settled()
     }
   }
 
   /** Reports why the storage cannot be used. `onError` is called once, until the storage has worked again. */
-  private refuse(error: unknown): void {
-    const isNew = this.refused === undefined
-    this.refused = messageOf(error)
+  #refuse(error: unknown): void {
+    const isNew = this.#refused === undefined
+    this.#refused = messageOf(error)
     if (isNew) this.host.onError(error)
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
-  private async regain(isRestored = false): Promise<void> {
-    if (this.isResting()) return
-    this.cancelRetry()
+  async #regain(isRestored = false): Promise<void> {
+    if (this.#isResting()) return
+    this.#cancelRetry()
     await this.instance.disk.close().catch(nothing)
     try {
-      const session = await this.take()
+      const session = await this.#take()
       if (session !== undefined) await tryOut(session)
-      this.retryMs = retryMsMin
-      if (this.isEnding) await session?.close()
-      else await this.replace(session)
+      this.#retryMs = retryMsMin
+      if (this.#isEnding) await session?.close()
+      else await this.#replace(session)
     } catch (error) {
-      if (isRestored || this.refused !== undefined) this.refuse(error)
+      if (isRestored || this.#refused !== undefined) this.#refuse(error)
       this.failed()
     }
   }
 
   /** What could not be saved may be by now. Nobody waits any more for a storage that another holds, or that answers too late. */
-  private async lastTry(): Promise<void> {
+  async #lastTry(): Promise<void> {
     await this.instance.disk.close()
     const session = await this.host.options.storage?.open()
     if (session === undefined || !('records' in session)) return
-    if (this.isOver) {
+    if (this.#isOver) {
       await session.close()
       return
     }
     await tryOut(session)
-    this.waiting = undefined
-    await this.startOrClose(session)
+    this.#waiting = undefined
+    await this.#startOrClose(session)
   }
 }
 

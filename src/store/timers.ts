@@ -20,7 +20,7 @@ interface Running {
  * costs a comparison.
  */
 export class Timers {
-  private readonly running = new FewMap<string, Running>()
+  readonly #running = new FewMap<string, Running>()
 
   constructor(
     private readonly clock: Clock,
@@ -30,37 +30,37 @@ export class Timers {
   /** Sets a timer, in place of one of the same name. */
   set(timer: string, afterMs: number, detail?: unknown): void {
     const dueMs = this.clock.monotonicMs() + afterMs
-    const at = this.running.get(timer)
+    const at = this.#running.get(timer)
     if (at !== undefined && at.wakeMs <= dueMs) {
       at.dueMs = dueMs
       return
     }
     this.cancel(timer)
-    this.start(timer, dueMs, afterMs, detail)
+    this.#start(timer, dueMs, afterMs, detail)
   }
 
   cancel(timer: string): void {
-    this.running.get(timer)?.stop()
-    this.running.delete(timer)
+    this.#running.get(timer)?.stop()
+    this.#running.delete(timer)
   }
 
   stop(): void {
-    for (const { stop } of this.running.values()) stop()
-    this.running.clear()
+    for (const { stop } of this.#running.values()) stop()
+    this.#running.clear()
   }
 
-  private start(timer: string, dueMs: number, afterMs: number, detail: unknown): void {
-    const stop = this.clock.after(afterMs, () => this.wake(timer), false)
-    this.running.set(timer, { dueMs, wakeMs: dueMs, detail, stop })
+  #start(timer: string, dueMs: number, afterMs: number, detail: unknown): void {
+    const stop = this.clock.after(afterMs, () => this.#wake(timer), false)
+    this.#running.set(timer, { dueMs, wakeMs: dueMs, detail, stop })
   }
 
-  private wake(timer: string): void {
-    const at = this.running.get(timer)
+  #wake(timer: string): void {
+    const at = this.#running.get(timer)
     if (at === undefined) return
-    this.running.delete(timer)
+    this.#running.delete(timer)
     const leftMs = at.dueMs - at.wakeMs
     // Time left is measured from the moment for which the platform was asked.
-    if (leftMs > 0) this.start(timer, at.dueMs, leftMs, at.detail)
+    if (leftMs > 0) this.#start(timer, at.dueMs, leftMs, at.detail)
     else this.fire(timer, at.detail)
   }
 }

@@ -47,25 +47,25 @@ const holdMs = 0x3fffffff
 
 /** Keeps the promises of a store. While one is open, the process is held. */
 export class Waiters {
-  private readonly all = new FewSet<Waiting>()
-  private byBound: FewMap<Bound, FewSet<Waiting>> | undefined
-  private release: (() => void) | undefined
+  readonly #all = new FewSet<Waiting>()
+  #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
+  #release: (() => void) | undefined
 
   constructor(private readonly clock: Clock) {}
 
   wait<T>({ check, over, deadline, signal, bound = usualBound }: Wait<T>): Promise<Outcome<T>> {
     return new Promise(resolve => {
-      const { all } = this
-      this.byBound ??= new FewMap()
-      const alike = this.byBound.get(bound) ?? new FewSet()
-      this.byBound.set(bound, alike)
+      const all = this.#all
+      this.#byBound ??= new FewMap()
+      const alike = this.#byBound.get(bound) ?? new FewSet()
+      this.#byBound.set(bound, alike)
       const done = (outcome: Outcome<T> | undefined): void => {
         if (outcome === undefined) return
         cancel?.()
         unsubscribe?.()
         all.delete(waiting)
         alike.delete(waiting)
-        if (all.size === 0) this.hold()
+        if (all.size === 0) this.#hold()
         resolve(outcome)
       }
       const waiting: Waiting = { settle: () => done(check()), end: reason => done(over(reason)) }
@@ -76,7 +76,7 @@ export class Waiters {
       let unsubscribe: (() => void) | undefined
       all.add(waiting)
       alike.add(waiting)
-      if (all.size === 1) this.hold()
+      if (all.size === 1) this.#hold()
       waiting.settle()
       if (!all.has(waiting)) return
       const [oldest] = alike
@@ -89,17 +89,17 @@ export class Waiters {
 
   /** Checks all waits again. */
   settle(): void {
-    if (this.all.size > 0) for (const waiting of [...this.all]) waiting.settle()
+    if (this.#all.size > 0) for (const waiting of [...this.#all]) waiting.settle()
   }
 
   /** Ends all waits. */
   end(reason: string): void {
-    for (const waiting of [...this.all]) waiting.end(reason)
+    for (const waiting of [...this.#all]) waiting.end(reason)
   }
 
-  private hold(): void {
-    this.release?.()
-    this.release = this.all.size === 0 ? undefined : this.clock.after(holdMs, () => this.hold(), true)
+  #hold(): void {
+    this.#release?.()
+    this.#release = this.#all.size === 0 ? undefined : this.clock.after(holdMs, () => this.#hold(), true)
   }
 }
 

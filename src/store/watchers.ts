@@ -42,8 +42,8 @@ interface Group {
 
 /** The listeners of a store. */
 export class Watchers {
-  private readonly groups = new FewSet<Group>()
-  private hasHadSync = false
+  readonly #groups = new FewSet<Group>()
+  #hasHadSync = false
 
   /** @param onError receives what a listener throws. The other listeners are still called. */
   constructor(private readonly onError: (error: unknown) => void) {}
@@ -57,13 +57,13 @@ export class Watchers {
         const group = made
         const isSync = options?.flush === 'sync'
         const listening = { listener, last: read(), isOn: true, isSync } as Listening
-        this.hasHadSync ||= isSync
+        this.#hasHadSync ||= isSync
         group.listening = [...group.listening, listening]
-        this.groups.add(group)
+        this.#groups.add(group)
         return () => {
           listening.isOn = false
           group.listening = group.listening.filter(other => other !== listening)
-          if (group.listening.length === 0) this.groups.delete(group)
+          if (group.listening.length === 0) this.#groups.delete(group)
         }
       },
     }
@@ -71,18 +71,18 @@ export class Watchers {
 
   /** Calls each listener whose value has changed since its last call. */
   tell(): void {
-    if (this.groups.size > 0) this.call(false)
+    if (this.#groups.size > 0) this.#call(false)
   }
 
   /** Within a batch: calls those that subscribed with `flush: 'sync'`, once until `tell`. */
   tellSync(): void {
-    if (this.hasHadSync) this.call(true)
+    if (this.#hasHadSync) this.#call(true)
   }
 
-  private call(isSync: boolean): void {
+  #call(isSync: boolean): void {
     // All values are those of one moment: what a listener changes is told after this batch.
     const due: (readonly [value: unknown, listening: readonly Listening[]])[] = []
-    for (const group of this.groups) {
+    for (const group of this.#groups) {
       if (isSync && group.isToldSync) continue
       const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
       if (listening.length === 0) continue

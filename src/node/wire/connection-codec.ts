@@ -113,8 +113,8 @@ export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codec
 const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
 
 class StatefulCodec implements ConnectionCodec {
-  private readonly sent: Memory = { eventual: undefined, causal: undefined }
-  private readonly came: Memory = { eventual: undefined, causal: undefined }
+  readonly #sent: Memory = { eventual: undefined, causal: undefined }
+  readonly #came: Memory = { eventual: undefined, causal: undefined }
 
   constructor(
     private readonly isShort: boolean,
@@ -125,7 +125,7 @@ class StatefulCodec implements ConnectionCodec {
 
   changes(data: DataClass, message: Broadcast['message'], to: SyncSession): Uint8Array {
     return this.isShort
-      ? encodeChanges(of(this.sent, data), data, message, to, this.last)
+      ? encodeChanges(of(this.#sent, data), data, message, to, this.last)
       : encodeMessage({ to: data, sync: { ...message, to } }, this.codecs)
   }
 
@@ -133,15 +133,15 @@ class StatefulCodec implements ConnectionCodec {
     if (this.isShort && 'sync' in message) {
       const { to, sync } = message
       if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
-        return encodeChanges(of(this.sent, to), to, sync, sync.to, this.last)
-      if (sync.kind === 'ack') return encodeAck(of(this.sent, to), to, sync)
+        return encodeChanges(of(this.#sent, to), to, sync, sync.to, this.last)
+      if (sync.kind === 'ack') return encodeAck(of(this.#sent, to), to, sync)
     }
     if (!this.isShort) return encodeForEarlier(message, this.codecs)
     const bytes = encodeMessage(message, this.codecs)
     if (this.tables === undefined) return bytes
     if ('sync' in message) {
       const { to, sync } = message
-      const said = of(this.sent, to)
+      const said = of(this.#sent, to)
       return encodeCut(said, to, sync.kind === 'hello' ? sync.seen.ids : said.table, bytes, this.tables === 'kept')
     }
     const { body } = message as Partial<OutboxMessage>
@@ -155,7 +155,7 @@ class StatefulCodec implements ConnectionCodec {
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
     const to = (flags & isCausal) === 0 ? 'eventual' : 'causal'
-    const said = of(this.came, to)
+    const said = of(this.#came, to)
     if ((flags & (isCut | isBrief)) === isCut) {
       const whole = lend(bytes, 2, bytes.length, limits, [], reader => decodeCut(said, flags, bytes, reader, limits))
       return decodeMessage(whole, limits, this.codecs)

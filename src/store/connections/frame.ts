@@ -28,7 +28,7 @@ export interface FrameLimits {
 
 /** Makes the frames of one direction of one connection. O(bytes): each byte is copied once. */
 export class FrameWriter {
-  private number = 0
+  #number = 0
 
   constructor(private readonly frameBytesMax: number) {}
 
@@ -38,8 +38,8 @@ export class FrameWriter {
     const frames: Uint8Array[] = []
     let start = 0
     for (; body.length - start > bodyMax; start += bodyMax)
-      frames.push(frameOf('part', this.number++, body.subarray(start, start + bodyMax)))
-    frames.push(frameOf(kind, this.number++, body.subarray(start)))
+      frames.push(frameOf('part', this.#number++, body.subarray(start, start + bodyMax)))
+    frames.push(frameOf(kind, this.#number++, body.subarray(start)))
     return frames
   }
 }
@@ -67,9 +67,9 @@ export interface Received {
 
 /** Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice `messageBytesMax`. */
 export class FrameReader {
-  private next = 0
-  private parts: Uint8Array = nothing
-  private partsLength = 0
+  #next = 0
+  #parts: Uint8Array = nothing
+  #partsLength = 0
 
   constructor(private readonly limits: FrameLimits) {}
 
@@ -79,26 +79,26 @@ export class FrameReader {
    * @throws DecodeError on anything but the next frame as it was sent. The connection cannot continue after that.
    */
   take(frame: Uint8Array): Received | undefined {
-    const kind = checkFrame(frame, this.next, this.limits.frameBytesMax)
-    this.next = (this.next + 1) >>> 0
+    const kind = checkFrame(frame, this.#next, this.limits.frameBytesMax)
+    this.#next = (this.#next + 1) >>> 0
     const body = frame.subarray(frameHeaderBytes)
     const { messageBytesMax } = this.limits
-    const length = this.partsLength + body.length
+    const length = this.#partsLength + body.length
     const isPart = kind === 'part'
     if (isPart && body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
-    if (this.partsLength > 0 && !isPart && kind !== 'message')
+    if (this.#partsLength > 0 && !isPart && kind !== 'message')
       throw new DecodeError('malformed', 0, 'the rest of a message', kind)
     if (length > messageBytesMax)
       throw new DecodeError('limit', frameHeaderBytes, `a message of at most ${messageBytesMax} bytes`, length)
-    if (this.partsLength === 0 && !isPart) return { kind, body }
-    let { parts } = this
+    if (this.#partsLength === 0 && !isPart) return { kind, body }
+    let parts = this.#parts
     if (length > parts.length) {
       parts = new Uint8Array(Math.min(Math.max(length, 2 * parts.length), messageBytesMax))
-      parts.set(this.parts)
+      parts.set(this.#parts)
     }
-    parts.set(body, this.partsLength)
-    this.parts = isPart ? parts : nothing
-    this.partsLength = isPart ? length : 0
+    parts.set(body, this.#partsLength)
+    this.#parts = isPart ? parts : nothing
+    this.#partsLength = isPart ? length : 0
     return isPart ? undefined : { kind, body: parts.subarray(0, length) }
   }
 }

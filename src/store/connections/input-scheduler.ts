@@ -5,64 +5,64 @@ import type { Link } from './link'
 export class InputScheduler {
   /** In the order in which they get their turn. */
   readonly queue = new FewSet<Link>()
-  private left: number
-  private isPlanned = false
-  private isRunning = false
+  #left: number
+  #isPlanned = false
+  #isRunning = false
 
   constructor(
     private readonly bytesMax: number,
     private readonly soon: (run: () => void) => void,
   ) {
-    this.left = bytesMax
+    this.#left = bytesMax
   }
 
   waiting(link: Link): void {
-    if (!this.isRunning && this.left > 0 && this.queue.size === 0) this.runAlone(link)
+    if (!this.#isRunning && this.#left > 0 && this.queue.size === 0) this.#runAlone(link)
     else {
       this.queue.add(link)
-      if (!this.isRunning && this.left > 0) this.run()
+      if (!this.#isRunning && this.#left > 0) this.#run()
     }
   }
 
-  private run(): void {
+  #run(): void {
     const { queue } = this
-    this.isRunning = true
+    this.#isRunning = true
     try {
-      while (this.left > 0 && queue.size > 0) {
-        const share = Math.max(1, Math.floor(this.left / queue.size))
+      while (this.#left > 0 && queue.size > 0) {
+        const share = Math.max(1, Math.floor(this.#left / queue.size))
         for (const each of [...queue]) {
           queue.delete(each)
-          this.left -= each.turn(share)
+          this.#left -= each.turn(share)
           if (each.isWaiting()) queue.add(each)
-          if (this.left <= 0) break
+          if (this.#left <= 0) break
         }
       }
     } finally {
-      this.isRunning = false
+      this.#isRunning = false
       // Also when nothing waits: the next bytes count against the same turn. Until half is used up it can wait.
-      if (2 * this.left < this.bytesMax) this.plan()
+      if (2 * this.#left < this.bytesMax) this.#plan()
     }
   }
 
   /** Mostly one link has something, and needs no queue. */
-  private runAlone(link: Link): void {
-    this.isRunning = true
+  #runAlone(link: Link): void {
+    this.#isRunning = true
     try {
-      this.left -= link.turn(this.left)
+      this.#left -= link.turn(this.#left)
       if (link.isWaiting()) this.queue.add(link)
     } finally {
-      this.isRunning = false
+      this.#isRunning = false
     }
-    if (this.queue.size > 0 || 2 * this.left < this.bytesMax) this.run()
+    if (this.queue.size > 0 || 2 * this.#left < this.bytesMax) this.#run()
   }
 
-  private plan(): void {
-    if (this.isPlanned) return
-    this.isPlanned = true
+  #plan(): void {
+    if (this.#isPlanned) return
+    this.#isPlanned = true
     this.soon(() => {
-      this.isPlanned = false
-      this.left = this.bytesMax
-      this.run()
+      this.#isPlanned = false
+      this.#left = this.bytesMax
+      this.#run()
     })
   }
 }

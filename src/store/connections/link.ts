@@ -100,17 +100,17 @@ export class Link {
   codec: ConnectionCodec
   /** The monotonic time of the peer's last frame, or of connecting. */
   heardMs: number
-  private readonly writer: FrameWriter
-  private readonly reader: FrameReader
-  private readonly inbox = new Queue<Uint8Array>()
-  private inboxBytes = 0
-  private isReading = true
-  private theirRoom: string | undefined
-  private toldRoom: string | undefined
-  private quietTicks = 0
-  private readonly stopTicks: () => void
-  private cancelDoubt: (() => void) | undefined
-  private cancelHandshake: (() => void) | undefined
+  readonly #writer: FrameWriter
+  readonly #reader: FrameReader
+  readonly #inbox = new Queue<Uint8Array>()
+  #inboxBytes = 0
+  #isReading = true
+  #theirRoom: string | undefined
+  #toldRoom: string | undefined
+  #quietTicks = 0
+  readonly #stopTicks: () => void
+  #cancelDoubt: (() => void) | undefined
+  #cancelHandshake: (() => void) | undefined
 
   /** @param stranger counts what the peer sends before it is accepted; undefined for a server, which this store has dialed. */
   constructor(
@@ -123,30 +123,30 @@ export class Link {
     const { keepAliveMs, handshakeMs } = limits
     const isIncoming = connection.isIncoming === true
     this.isIncoming = isIncoming
-    this.writer = new FrameWriter(limits.frameBytesMax)
-    this.reader = new FrameReader(limits)
+    this.#writer = new FrameWriter(limits.frameBytesMax)
+    this.#reader = new FrameReader(limits)
     this.outbound = new OutboundQueue(connection, timers, isSlow => {
       if (owner.to(this.name) === this) events.pressed?.(this.name, isSlow)
     })
     this.codec = setup.codec(false)
     this.heardMs = timers.nowMs()
-    this.stopTicks = timers.every((isIncoming ? incomingSlowdown : 1) * keepAliveMs, () => {
-      if (this.cancelDoubt === undefined)
-        this.tick(isIncoming ? 2 : 1, `nothing was received for ${3 * keepAliveMs} ms`)
+    this.#stopTicks = timers.every((isIncoming ? incomingSlowdown : 1) * keepAliveMs, () => {
+      if (this.#cancelDoubt === undefined)
+        this.#tick(isIncoming ? 2 : 1, `nothing was received for ${3 * keepAliveMs} ms`)
     })
-    this.cancelHandshake = timers.after(handshakeMs, () => this.stop(`no handshake within ${handshakeMs} ms`))
+    this.#cancelHandshake = timers.after(handshakeMs, () => this.stop(`no handshake within ${handshakeMs} ms`))
     // A transport may call them without their object.
     this.handlers = {
-      frame: frame => this.arrived(frame),
-      closed: (reason, code) => this.end(reason, code, false, true),
+      frame: frame => this.#arrived(frame),
+      closed: (reason, code) => this.#end(reason, code, false, true),
       doubt: () => {
-        if (this.stage !== 'open' || this.cancelDoubt !== undefined) return
-        this.quietTicks = 1
-        this.doubt()
+        if (this.stage !== 'open' || this.#cancelDoubt !== undefined) return
+        this.#quietTicks = 1
+        this.#doubt()
       },
       isAccepted: () => this.isAccepted(),
     }
-    if (!isIncoming) this.sendHello(() => this.resume('hello'))
+    if (!isIncoming) this.#sendHello(() => this.#resume('hello'))
   }
 
   isAccepted(): boolean {
@@ -162,7 +162,7 @@ export class Link {
 
   write(kind: FrameKind, body?: Uint8Array): void {
     const { outbound } = this
-    outbound.push(this.writer.frames(kind, body))
+    outbound.push(this.#writer.frames(kind, body))
     const { outboundBytesMax } = this.setup.limits
     if (this.stage === 'closed' || outbound.waitingBytes() <= Math.min(slowBytes, outboundBytesMax)) return
     if (this.stage === 'open' && !outbound.isSlow) outbound.setSlow(true)
@@ -174,20 +174,20 @@ export class Link {
   turn(bytesMax: number): number {
     let bytes = 0
     while (this.isWaiting()) {
-      const frame = this.inbox.first() as Uint8Array
+      const frame = this.#inbox.first() as Uint8Array
       const cost = frame.length + frameOverheadBytes
       if (bytes > 0 && bytes + cost > bytesMax) break
       bytes += cost
-      this.inbox.shift()
-      this.inboxBytes -= cost
+      this.#inbox.shift()
+      this.#inboxBytes -= cost
       try {
-        if (!this.isReading && this.inboxBytes <= this.inboxBytesMax() / 8) this.setReading(true)
-        this.take(this.reader.take(frame))
+        if (!this.#isReading && this.#inboxBytes <= this.#inboxBytesMax() / 8) this.#setReading(true)
+        this.#take(this.#reader.take(frame))
       } catch (error) {
-        if (error instanceof DecodeError) this.refuse(error.message)
+        if (error instanceof DecodeError) this.#refuse(error.message)
         else {
           const { events } = this.setup
-          this.end('an internal error', 'ended', true)
+          this.#end('an internal error', 'ended', true)
           if (events.failed === undefined) throw error
           events.failed(error)
         }
@@ -197,7 +197,7 @@ export class Link {
   }
 
   isWaiting(): boolean {
-    return this.stage !== 'admitting' && this.stage !== 'closed' && this.inboxBytes > 0
+    return this.stage !== 'admitting' && this.stage !== 'closed' && this.#inboxBytes > 0
   }
 
   /** Welcomes the peer with its permissions. Only now may it learn who else is connected. */
@@ -210,30 +210,30 @@ export class Link {
     }
     this.given = this.told = given
     const welcome = (): void => {
-      this.forgetStranger()
-      this.toldRoom = this.owner.roomBeside(this)
-      this.write('welcome', encodeWelcome(given, this.toldRoom))
-      this.resume('welcome')
+      this.#forgetStranger()
+      this.#toldRoom = this.owner.roomBeside(this)
+      this.write('welcome', encodeWelcome(given, this.#toldRoom))
+      this.#resume('welcome')
     }
-    if (this.isIncoming) this.sendHello(welcome)
+    if (this.isIncoming) this.#sendHello(welcome)
     else welcome()
   }
 
   /** Closes the link if the peer has another room. Otherwise ensures that the peer knows this node's. */
   compareRooms(): void {
-    const { theirRoom: theirs } = this
+    const theirs = this.#theirRoom
     const own = this.owner.roomBeside(this, theirs)
     if (own === undefined || own === theirs) return
     if (theirs !== undefined) {
       const [kept, other] = this.isIncoming ? [theirs, own] : [own, theirs]
       const reason = `data of the room "${kept}" cannot sync with the room "${other}": use one storage and one channel per room`
       // An equal, such as a tab, may return with another room.
-      this.end(reason, this.connection.isIncoming === undefined ? 'refused' : 'final', true)
+      this.#end(reason, this.connection.isIncoming === undefined ? 'refused' : 'final', true)
       return
     }
     // Frames keep their order, so the peer learns the room before it receives any of its data.
-    if (this.level >= 2 && own !== this.toldRoom) this.write('room', new TextEncoder().encode(own))
-    this.toldRoom = own
+    if (this.level >= 2 && own !== this.#toldRoom) this.write('room', new TextEncoder().encode(own))
+    this.#toldRoom = own
   }
 
   /** Sends what waits, and closes. */
@@ -244,52 +244,52 @@ export class Link {
 
   /** Drops what waits, and closes. */
   stop(reason: string, code: CloseCode = 'ended'): void {
-    this.end(reason, code)
+    this.#end(reason, code)
   }
 
   /** The peer has violated the protocol. */
-  private refuse(problem: string): void {
-    this.end(`input was refused: ${problem}`, 'refused', true)
+  #refuse(problem: string): void {
+    this.#end(`input was refused: ${problem}`, 'refused', true)
   }
 
-  private end(given: string, code: CloseCode | undefined, isFault = false, isTheirs = false): void {
+  #end(given: string, code: CloseCode | undefined, isFault = false, isTheirs = false): void {
     if (this.stage === 'closed') return
     const reason = escapeControls(given)
     const wasOpen = this.stage === 'open'
     this.stage = 'closed'
-    this.forgetStranger()
-    this.inbox.clear()
+    this.#forgetStranger()
+    this.#inbox.clear()
     this.outbound.clear()
-    this.stopTicks()
-    this.cancelDoubt?.()
-    this.cancelHandshake?.()
+    this.#stopTicks()
+    this.#cancelDoubt?.()
+    this.#cancelHandshake?.()
     if (!isTheirs) this.connection.close(reason, code)
     this.owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
   }
 
-  private forgetStranger(): void {
+  #forgetStranger(): void {
     this.stranger?.gone()
     this.stranger = undefined
   }
 
   /** The heartbeat counts ticks instead of time, so a machine that slept or a busy page pings once before it closes. */
-  private tick(pingAfter: number, reason: string): void {
-    if (!this.isReading) this.quietTicks = 0
-    if (this.quietTicks >= 3) this.stop(reason)
-    else if (this.quietTicks >= pingAfter && this.stage === 'open') this.write('ping')
-    this.quietTicks++
+  #tick(pingAfter: number, reason: string): void {
+    if (!this.#isReading) this.#quietTicks = 0
+    if (this.#quietTicks >= 3) this.stop(reason)
+    else if (this.#quietTicks >= pingAfter && this.stage === 'open') this.write('ping')
+    this.#quietTicks++
   }
 
   /** The connection may be dead, so the heartbeat runs fast until the peer answers. */
-  private doubt(): void {
-    this.cancelDoubt = undefined
-    if (this.quietTicks === 0) return
-    this.cancelDoubt = this.setup.timers.after(doubtMs, () => this.doubt())
-    this.tick(1, 'the network changed, and the peer did not answer')
+  #doubt(): void {
+    this.#cancelDoubt = undefined
+    if (this.#quietTicks === 0) return
+    this.#cancelDoubt = this.setup.timers.after(doubtMs, () => this.#doubt())
+    this.#tick(1, 'the network changed, and the peer did not answer')
   }
 
   /** Credentials may take a while. Frames of the peer wait until they are sent. */
-  private sendHello(next: () => void): void {
+  #sendHello(next: () => void): void {
     const { connection, setup } = this
     this.stage = 'admitting'
     const send = (credentials: string): void => {
@@ -302,29 +302,29 @@ export class Link {
     else credentials.then(send).catch(() => this.stop('the credentials function failed'))
   }
 
-  private resume(stage: Stage): void {
+  #resume(stage: Stage): void {
     if (this.stage === 'closed') return
     this.stage = stage
     if (this.isWaiting()) this.owner.inputs.waiting(this)
   }
 
-  private inboxBytesMax(): number {
+  #inboxBytesMax(): number {
     const { inboundBytesMax, messageBytesMax } = this.setup.limits
     return this.isAccepted() ? inboundBytesMax + (this.connection.setReading ? 0 : messageBytesMax) : handshakeBytesMax
   }
 
   /** Reading pauses above half of the inbox's limit, until it is down to an eighth. */
-  private setReading(isReading: boolean): void {
-    this.isReading = isReading
+  #setReading(isReading: boolean): void {
+    this.#isReading = isReading
     this.connection.setReading?.(isReading)
   }
 
-  private arrived(frame: Uint8Array): void {
+  #arrived(frame: Uint8Array): void {
     if (this.stage === 'closed') return
-    this.quietTicks = 0
+    this.#quietTicks = 0
     this.heardMs = this.setup.timers.nowMs()
     if (this.stage === 'hello' && frame.length > frameHeaderBytes + helloBytesMax) {
-      this.refuse(`expected a hello of at most ${helloBytesMax} bytes`)
+      this.#refuse(`expected a hello of at most ${helloBytesMax} bytes`)
       return
     }
     const problem = this.stranger?.sent(frame.length)
@@ -332,23 +332,23 @@ export class Link {
       this.stop(problem)
       return
     }
-    const most = this.inboxBytesMax()
-    this.inboxBytes += frame.length + frameOverheadBytes
-    if (this.inboxBytes > most) {
-      this.end(`more than ${most} bytes wait to be processed`, 'ended', true)
+    const most = this.#inboxBytesMax()
+    this.#inboxBytes += frame.length + frameOverheadBytes
+    if (this.#inboxBytes > most) {
+      this.#end(`more than ${most} bytes wait to be processed`, 'ended', true)
       return
     }
-    this.inbox.push(frame)
-    if (this.isReading && this.inboxBytes > most / 2) this.setReading(false)
+    this.#inbox.push(frame)
+    if (this.#isReading && this.#inboxBytes > most / 2) this.#setReading(false)
     this.owner.inputs.waiting(this)
   }
 
   /** `received` is undefined after a part of a message. */
-  private take(received: Received | undefined): void {
+  #take(received: Received | undefined): void {
     if (this.stage === 'hello') {
       if (received?.kind !== 'hello')
         throw new DecodeError('malformed', 1, 'hello as the first frame', received?.kind ?? 'part')
-      this.admit(decodeHello(received.body, this.setup.self.protocol))
+      this.#admit(decodeHello(received.body, this.setup.self.protocol))
       return
     }
     if (received === undefined) return
@@ -361,21 +361,21 @@ export class Link {
       this.knowsPermissions = body.length > 0
       if (this.knowsPermissions) {
         this.received = decodeGrant(body)
-        ;[this.level, this.theirRoom] = senderOf(body)
+        ;[this.level, this.#theirRoom] = senderOf(body)
         const tables = this.connection.isIncoming === false ? 'once' : 'kept'
         this.codec = setup.codec(this.level >= 1, this.level >= 2 ? tables : undefined)
       }
-      this.open()
+      this.#open()
     } else if (kind === 'permissions' && isOpen) {
       this.received = decodeGrant(body)
       if (owner.to(name) === this) setup.events.permitted?.(owner.peerOf(name))
-    } else if (kind === 'room' && isOpen && this.theirRoom === undefined) {
-      this.theirRoom = checkedRoom(String.fromCharCode(...body.subarray(0, roomLengthMax + 1)))
+    } else if (kind === 'room' && isOpen && this.#theirRoom === undefined) {
+      this.#theirRoom = checkedRoom(String.fromCharCode(...body.subarray(0, roomLengthMax + 1)))
       this.compareRooms()
     } else if (kind !== 'pong') throw new DecodeError('malformed', 1, 'a frame that is valid at this stage', kind)
   }
 
-  private admit(hello: Hello): void {
+  #admit(hello: Hello): void {
     const { self, gate } = this.setup
     const { storeName = self.store } = this.connection
     const { name, life, store } = hello
@@ -390,14 +390,14 @@ export class Link {
   }
 
   /** Both welcomes have passed. */
-  private open(): void {
+  #open(): void {
     // Each of the two may close the link.
     this.setup.gate?.tell(this)
     if (this.isAccepted()) this.compareRooms()
     if (!this.isAccepted()) return
     this.stage = 'open'
-    this.cancelHandshake?.()
-    this.cancelHandshake = undefined
+    this.#cancelHandshake?.()
+    this.#cancelHandshake = undefined
     this.owner.opened(this)
   }
 }

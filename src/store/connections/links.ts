@@ -20,26 +20,26 @@ export class NodeLinks implements LinkOwner {
   /** Open links by the peer's name, the newest last. */
   readonly open: FewMap<string, readonly Link[]> = new FewMap()
   readonly inputs: InputScheduler
-  private readonly strangers: Strangers
-  private isClosed = false
+  readonly #strangers: Strangers
+  #isClosed = false
   /** True while a peer is disconnected for its input. */
-  private isRefusing = false
+  #isRefusing = false
 
   constructor(readonly setup: LinkSetup) {
     this.inputs = new InputScheduler(setup.limits.turnBytesMax, setup.timers.soon)
-    this.strangers = new Strangers(setup.limits.handshakesMax)
+    this.#strangers = new Strangers(setup.limits.handshakesMax)
   }
 
   /** Registers a new connection. */
   connected(connection: Connection): ConnectionHandlers {
-    if (this.isClosed) return this.refuse(connection, 'the node is closed', 'ended')
+    if (this.#isClosed) return this.#refuse(connection, 'the node is closed', 'ended')
     const isDialed = connection.isIncoming === false
-    const full = isDialed && this.overLimit()
-    if (full) return this.refuse(connection, full, 'refused')
+    const full = isDialed && this.#overLimit()
+    if (full) return this.#refuse(connection, full, 'refused')
     const close = (reason: string): void => link.close(reason)
-    const stranger = isDialed ? undefined : this.strangers.enter(close, connection.isIncoming === true)
+    const stranger = isDialed ? undefined : this.#strangers.enter(close, connection.isIncoming === true)
     if (!isDialed && stranger === undefined)
-      return this.refuse(connection, 'too many connections are waiting for authorization', 'ended')
+      return this.#refuse(connection, 'too many connections are waiting for authorization', 'ended')
     const link = new Link(connection, this.setup, this, stranger)
     this.all.add(link)
     return link.handlers
@@ -59,22 +59,22 @@ export class NodeLinks implements LinkOwner {
 
   /** Closes all connections to a peer after invalid input. */
   disconnect(peer: string, reason: string): void {
-    this.isRefusing = true
+    this.#isRefusing = true
     // The oldest first: otherwise each would be the active one for a moment.
     for (const link of this.open.get(peer) ?? []) link.close(reason, 'refused')
-    this.isRefusing = false
+    this.#isRefusing = false
   }
 
   /** Closes all connections and accepts no new ones. */
   close(reason: string): void {
-    this.isClosed = true
+    this.#isClosed = true
     for (const link of [...this.all]) link.close(reason)
   }
 
   refusalOf({ name, life, connection, stage }: Link): string | undefined {
     if (life < (this.to(name)?.life ?? life)) return hasLater(name)
     // A dialed connection was counted when it connected.
-    return stage === 'admitting' && connection.isIncoming !== false ? this.overLimit() : undefined
+    return stage === 'admitting' && connection.isIncoming !== false ? this.#overLimit() : undefined
   }
 
   roomBeside(link: Link, theirs?: string): string | undefined {
@@ -116,7 +116,7 @@ export class NodeLinks implements LinkOwner {
     const { reason } = end
     this.all.delete(link)
     this.inputs.queue.delete(link)
-    events.ended?.(connection, this.isRefusing ? { ...end, isFault: true } : end)
+    events.ended?.(connection, this.#isRefusing ? { ...end, isFault: true } : end)
     if (!end.wasOpen) {
       events.refused?.(connection.label, reason)
       return
@@ -131,7 +131,7 @@ export class NodeLinks implements LinkOwner {
     if (this.open.has(name)) events.connected(this.peerOf(name))
   }
 
-  private refuse(connection: Connection, reason: string, code: CloseCode): ConnectionHandlers {
+  #refuse(connection: Connection, reason: string, code: CloseCode): ConnectionHandlers {
     const { events } = this.setup
     connection.close(reason, code)
     events.refused?.(connection.label, reason)
@@ -140,9 +140,11 @@ export class NodeLinks implements LinkOwner {
   }
 
   /** Returns a reason if there is no room for another authorized connection. */
-  private overLimit(): string | undefined {
+  #overLimit(): string | undefined {
     const { connectionsMax } = this.setup.limits
-    return this.all.size - this.strangers.count < connectionsMax ? undefined : `more than ${connectionsMax} connections`
+    return this.all.size - this.#strangers.count < connectionsMax
+      ? undefined
+      : `more than ${connectionsMax} connections`
   }
 }
 

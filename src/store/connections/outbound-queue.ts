@@ -30,13 +30,13 @@ export const slowBytes: number = 128 * 1024
 
 export class OutboundQueue {
   isSlow = false
-  private readonly frames = new Queue<Uint8Array>()
-  private bytes = 0
-  private longest = 0
+  readonly #frames = new Queue<Uint8Array>()
+  #bytes = 0
+  #longest = 0
   /** The sizes of the long messages that are on their way out. */
-  private leaving: Map<string, number> | undefined
-  private cancelPoll: (() => void) | undefined
-  private cancelLook: (() => void) | undefined
+  #leaving: Map<string, number> | undefined
+  #cancelPoll: (() => void) | undefined
+  #cancelLook: (() => void) | undefined
 
   /** @param pressed is called when the connection has become slow, and when it has caught up. */
   constructor(
@@ -47,9 +47,9 @@ export class OutboundQueue {
 
   /** Queues the frames of one message and hands over what the connection takes now. */
   push(frames: readonly Uint8Array[]): void {
-    const before = this.bytes
+    const before = this.#bytes
     if (this.waitingBytes() === 0) {
-      this.longest = 0
+      this.#longest = 0
       // Mostly nothing waits, and it is one frame.
       if (frames.length === 1) {
         this.connection.send(frames[0] as Uint8Array)
@@ -57,41 +57,41 @@ export class OutboundQueue {
       }
     }
     for (const frame of frames) {
-      this.frames.push(frame)
-      this.bytes += frame.length
+      this.#frames.push(frame)
+      this.#bytes += frame.length
     }
-    if (frames.length > 1) this.longest = Math.max(this.longest, this.bytes - before)
+    if (frames.length > 1) this.#longest = Math.max(this.#longest, this.#bytes - before)
     this.hand(false)
   }
 
   /** Returns the bytes that have not left yet, including those in the connection's own buffer. */
   waitingBytes(): number {
-    return this.bytes + this.connection.bufferedBytes()
+    return this.#bytes + this.connection.bufferedBytes()
   }
 
   /** Returns true if too much waits. The longest message of several frames does not count: it may be longer than the limit. */
   isOver(bytesMax: number): boolean {
-    return this.waitingBytes() > bytesMax + this.longest
+    return this.waitingBytes() > bytesMax + this.#longest
   }
 
   /** Hands over what the connection takes now, or everything if it is about to close. */
   hand(isLast: boolean): void {
     const { connection } = this
-    while (this.bytes > 0 && (isLast || connection.bufferedBytes() <= bufferedBytesMax)) {
-      const frame = this.frames.shift() as Uint8Array
-      this.bytes -= frame.length
+    while (this.#bytes > 0 && (isLast || connection.bufferedBytes() <= bufferedBytesMax)) {
+      const frame = this.#frames.shift() as Uint8Array
+      this.#bytes -= frame.length
       connection.send(frame)
     }
-    if (this.bytes === 0) return
-    this.cancelPoll ??= this.timers.after(pollMs, () => {
-      this.cancelPoll = undefined
+    if (this.#bytes === 0) return
+    this.#cancelPoll ??= this.timers.after(pollMs, () => {
+      this.#cancelPoll = undefined
       this.hand(false)
     })
   }
 
   /** Starts backpressure, which then ends by itself. */
   setSlow(isSlow: boolean): void {
-    if (isSlow) this.cancelLook = this.timers.after(lookMs, () => this.setSlow(this.waitingBytes() > slowBytes / 2))
+    if (isSlow) this.#cancelLook = this.timers.after(lookMs, () => this.setSlow(this.waitingBytes() > slowBytes / 2))
     if (isSlow === this.isSlow) return
     this.isSlow = isSlow
     this.pressed(isSlow)
@@ -104,17 +104,17 @@ export class OutboundQueue {
     if (sync.kind !== 'changes' && sync.kind !== 'fragment') return true
     const name = sync.kind === 'changes' ? to : `${to} ${sync.number}`
     const waitingBytes = this.waitingBytes()
-    if (waitingBytes === 0 || this.leaving === undefined) this.leaving = new Map()
-    if (waitingBytes > (this.leaving.get(name) ?? Infinity) / 2) return false
-    this.leaving.set(name, bytes)
+    if (waitingBytes === 0 || this.#leaving === undefined) this.#leaving = new Map()
+    if (waitingBytes > (this.#leaving.get(name) ?? Infinity) / 2) return false
+    this.#leaving.set(name, bytes)
     return true
   }
 
   /** Drops what waits. */
   clear(): void {
-    this.cancelPoll?.()
-    this.cancelLook?.()
-    this.frames.clear()
-    this.bytes = 0
+    this.#cancelPoll?.()
+    this.#cancelLook?.()
+    this.#frames.clear()
+    this.#bytes = 0
   }
 }

@@ -26,8 +26,8 @@ const frameOverheadBytes = 200
 export class Strangers {
   count = 0
   /** Those that have sent nothing, the oldest first. */
-  private readonly silent = new FewMap<Stranger, (reason: string) => void>()
-  private sharedBytes = 0
+  readonly #silent = new FewMap<Stranger, (reason: string) => void>()
+  #sharedBytes = 0
 
   constructor(private readonly countMax: number) {}
 
@@ -37,7 +37,7 @@ export class Strangers {
    * @param isClient true if the peer connected to this node. It has nothing to send but its hello, since it has received nothing yet.
    */
   enter(close: (reason: string) => void, isClient: boolean): Stranger | undefined {
-    const { silent } = this
+    const silent = this.#silent
     if (this.count >= this.countMax) {
       const [closeOldest] = silent.values()
       if (closeOldest === undefined) return undefined
@@ -56,16 +56,16 @@ export class Strangers {
         if (isClient && laterBytes > laterBytesMax) return 'data was sent before the handshake finished'
         heldBytes += cost
         const more = Math.max(0, heldBytes - ownBytesMax) - borrowedBytes
-        if (this.sharedBytes + more > sharedBytesMax) return 'too many large handshakes are waiting for authorization'
+        if (this.#sharedBytes + more > sharedBytesMax) return 'too many large handshakes are waiting for authorization'
         borrowedBytes += more
-        this.sharedBytes += more
+        this.#sharedBytes += more
         return undefined
       },
       gone: () => {
         if (isGone) return
         isGone = true
         this.count--
-        this.sharedBytes -= borrowedBytes
+        this.#sharedBytes -= borrowedBytes
         silent.delete(stranger)
       },
     }

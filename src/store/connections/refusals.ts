@@ -46,26 +46,27 @@ interface Refused {
 export class Refusals {
   /** The reasons of the connections that are refused now, by label. The same reference until it changes. */
   reasons: Readonly<Record<string, string>> = noneRefused
-  private readonly refused = new FewMap<string, Refused>()
+  readonly #refused = new FewMap<string, Refused>()
   /** The open connections. One that was refused before is on trial, and has the function that cancels that. */
-  private readonly open = new FewMap<Connection, (() => void) | undefined>()
-  private loggedRefusals: FewSet<string> | undefined
-  private loggedRejections: FewSet<string> | undefined
+  readonly #open = new FewMap<Connection, (() => void) | undefined>()
+  #loggedRefusals: FewSet<string> | undefined
+  #loggedRejections: FewSet<string> | undefined
 
   constructor(private readonly host: RefusalsHost) {}
 
   opened(connection: Connection): void {
     const label = labelOf(connection)
     const accept = (): void => {
-      if (this.refused.delete(label)) this.update()
+      if (this.#refused.delete(label)) this.#update()
     }
-    const isOnTrial = this.refused.get(label)?.wasOpen
+    const isOnTrial = this.#refused.get(label)?.wasOpen
     if (!isOnTrial) accept()
-    this.open.set(connection, isOnTrial ? this.host.clock.after(acceptedMs, accept, false) : undefined)
+    this.#open.set(connection, isOnTrial ? this.host.clock.after(acceptedMs, accept, false) : undefined)
   }
 
   ended(connection: Connection, { reason: given, code, wasOpen, isFault, isTheirs }: LinkEnd): void {
-    const { open, refused } = this
+    const open = this.#open
+    const refused = this.#refused
     const { isIncoming } = connection
     const label = labelOf(connection)
     const reason = escapeControls(given)
@@ -80,20 +81,20 @@ export class Refusals {
     const before = refused.get(label)
     if (isIncoming || (before === undefined && refused.size >= countMax)) return
     refused.set(label, { reason, wasOpen, isFinal })
-    if (before?.reason !== reason || before.isFinal !== isFinal) this.update()
+    if (before?.reason !== reason || before.isFinal !== isFinal) this.#update()
   }
 
   /** Calls the application's `onRefused`. */
   tell(from: string, reason: string): void {
-    this.call(this.host.options.onRefused, escapeControls(from), escapeControls(reason))
+    this.#call(this.host.options.onRefused, escapeControls(from), escapeControls(reason))
   }
 
   /** Logs a refusal once, unless the application listens. */
   log(label: string, reason: string, isFinal = false): void {
     if (this.host.options.onRefused !== undefined) return
-    this.loggedRefusals ??= new FewSet()
+    this.#loggedRefusals ??= new FewSet()
     logOnce(
-      this.loggedRefusals,
+      this.#loggedRefusals,
       reason,
       explained(
         'refused',
@@ -110,12 +111,12 @@ export class Refusals {
     const { onRejected } = this.host.options
     const reason = escapeControls(rejection.reason)
     if (onRejected !== undefined) {
-      this.call(onRejected, Object.assign(rejection, { reason }))
+      this.#call(onRejected, Object.assign(rejection, { reason }))
       return
     }
-    this.loggedRejections ??= new FewSet()
+    this.#loggedRejections ??= new FewSet()
     logOnce(
-      this.loggedRejections,
+      this.#loggedRejections,
       reason,
       explained(
         'rejected',
@@ -129,22 +130,23 @@ export class Refusals {
 
   /** Returns why this store reaches nobody; undefined if a connection is open that is not refused, or none was refused. */
   problem(): string | undefined {
-    const { open, refused } = this
+    const open = this.#open
+    const refused = this.#refused
     const isReached = refused.size === 0 || [...open.keys()].some(connection => !refused.has(labelOf(connection)))
     return isReached ? undefined : [...refused.values()].at(-1)?.reason
   }
 
   /** Returns true if it reaches nobody, and each of its servers has said that retrying is useless. */
   isFinal(): boolean {
-    return this.problem() !== undefined && [...this.refused.values()].every(({ isFinal }) => isFinal)
+    return this.problem() !== undefined && [...this.#refused.values()].every(({ isFinal }) => isFinal)
   }
 
-  private update(): void {
-    this.reasons = Object.fromEntries(Array.from(this.refused.entries(), ([label, { reason }]) => [label, reason]))
+  #update(): void {
+    this.reasons = Object.fromEntries(Array.from(this.#refused.entries(), ([label, { reason }]) => [label, reason]))
     this.host.changed()
   }
 
-  private call<Args extends unknown[]>(listener: ((...args: Args) => void) | undefined, ...args: Args): void {
+  #call<Args extends unknown[]>(listener: ((...args: Args) => void) | undefined, ...args: Args): void {
     try {
       listener?.(...args)
     } catch (error) {
