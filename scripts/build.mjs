@@ -44,6 +44,7 @@ function isBuilt() {
     'tsconfig.build.json',
     'tsup.config.ts',
     'scripts/statements.mjs',
+    'scripts/arrange.mjs',
     'scripts/inline-constants.mjs',
     'scripts/lazy-modules.mjs',
     'scripts/link.mjs',

@@ -3,11 +3,12 @@
 
 import { posix } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
+import { arrange } from './arrange.mjs'
 import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { lazyModules, linkImports } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
-import { compile, inOrder, parse, reach, textOfAll } from './statements.mjs'
+import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
@@ -48,8 +49,8 @@ export async function link() {
   ])
 }
 
-/** The folders in which all that a store needs shares one file. */
-const wholeFolders = /^src\/(core\/(collections|clock|codec)|types|replica)\//
+/** All that a store needs of these folders shares one file. */
+const primitives = /^src\/(core|types|replica)\//
 
 /**
  * Groups the statements by the roots that need them, so the groups form no cycles.
@@ -61,8 +62,8 @@ function chunksOf(statements, roots, kernel) {
   const reached = roots.map(reach).map(all => (needsMost(all) ? new Set([...all, ...kernel]) : all))
   const chunks = new Map()
   for (const statement of statements) {
-    const folder = kernel.has(statement) ? wholeFolders.exec(statement.source)?.[0] : undefined
-    const key = folder ?? reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
+    const isPrimitive = kernel.has(statement) && primitives.test(statement.source)
+    const key = isPrimitive ? 'primitives' : reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
     if (!chunks.has(key)) chunks.set(key, [])
     chunks.get(key).push(statement)
   }
@@ -122,7 +123,12 @@ function connect(file, homes, declared) {
 
 function print({ imports, statements, exports }) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  return [...imports, textOfAll(inOrder(statements)), `export { ${names.sort().join(', ')} };\n`].join('\n')
+  const isCommand = statements.some(({ source }) => source === command)
+  return [
+    ...imports,
+    textOfAll(isCommand ? statements : arrange(statements)),
+    `export { ${names.sort().join(', ')} };\n`,
+  ].join('\n')
 }
 
 /** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */

@@ -125,18 +125,3 @@ export function textOfAll(statements) {
     .map(({ source, text }, i, all) => (source === all[i - 1]?.source ? text : `\n// ${source}\n${text}`))
     .join('\n')
 }
-
-const isFunction = ({ text }) => /^(async )?function\b/.test(text)
-
-/** Sorts statements by the path of their source, which compresses best in a bundle. A constant still follows the constants that it may read. */
-export function inOrder(statements) {
-  if (statements.some(({ source }) => source === command)) return statements
-  const constants = statements.filter(statement => !isFunction(statement))
-  const bySource = (a, b) => (a.source === b.source ? 0 : a.source < b.source ? -1 : 1)
-  const sorted = statements.toSorted(bySource).flatMap(statement => {
-    if (isFunction(statement)) return statement
-    const needed = reach([statement])
-    return constants.slice(0, constants.indexOf(statement) + 1).filter(constant => needed.has(constant))
-  })
-  return [...new Set(sorted)]
-}

@@ -3,6 +3,8 @@
  */
 import { lazy } from './lazy'
 
+const settling = /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change'))
+
 /** All such modules. */
 export const features = {
   // Loaded by `open`, with their option or fields
@@ -22,7 +24,9 @@ export const features = {
   peers: /* @__PURE__ */ lazy('syncing with peers', () => import('../node/replicated/peers')),
   epochs: /* @__PURE__ */ lazy('changes of members', () => import('../guarantees/membership/epochs')),
   serving: /* @__PURE__ */ lazy('serving other stores', () => import('../node/outbox/serving')),
-  deciding: /* @__PURE__ */ lazy('deciding about changes', () => import('../node/outbox/deciding')),
-  settling: /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change')),
+  deciding: /* @__PURE__ */ lazy('deciding about changes', () =>
+    settling.load().then(() => settling.get().loadDeciding()),
+  ),
+  settling,
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../node/old-storage/old-storage')),
 } as const
