@@ -20,6 +20,7 @@ import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 import { merge } from './verbs'
 
+export { hasSameKeys } from '../types/settle/harmless-undo'
 export { insertsNextTo, meetsWaiting, waitsInVain } from '../types/settle/waiting'
 
 /**

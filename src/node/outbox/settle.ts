@@ -14,9 +14,10 @@ import {
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import { replicaIdParts } from '../../core/clock/replica-id'
+import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { replicaOf } from '../../replica/replica'
-import { authorOf } from '../../replica/settle'
+import { emptyDelta, replicaOf } from '../../replica/replica'
+import { authorOf, hasSameKeys } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
 import { type FieldSet, hasField, isEmpty } from '../field-set'
@@ -45,7 +46,7 @@ import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, type Pass, rebasedOrVetoed, startPass } from './settle-step'
+import { advanced, blanked, isIn, rebasedOrVetoed, startPass } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -77,6 +78,7 @@ export function settleOutbox(
   const found: Reason[] = []
   let pass = startPass(start, ledger.voids, open)
   let outbox = emptyOutbox(endOf(before))
+  let rejected = emptyDelta(type)
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
   for (const entry of entries) {
@@ -93,13 +95,18 @@ export function settleOutbox(
         ? unknownReason
         : entry.isVoid || !isOpen.has(entry)
           ? entry
-          : rebasedOrVetoed(type, pass, needsHidden(type, pass, entry, lacks) ? { ...entry, isVetoed: true } : entry)
+          : rebasedOrVetoed(
+              type,
+              pass,
+              needsHidden(type, rejected, entry, lacks) ? { ...entry, isVetoed: true } : entry,
+            )
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
     if (settled?.isVetoed) addIrreversible(context, of, dots)
     if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
     if (typeof form !== 'string' || entry.isVoid) continue
+    if (!isEmpty(lacks)) rejected = merge(type, rejected, entry.delta)
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
     if (!known.has(keyOf(dots))) found.push(reason)
     if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
@@ -124,12 +131,17 @@ export function settleOutbox(
   }
 }
 
-/** Returns true if an entry follows a void in a field that this store may no longer read. A rebase would need that field's content. */
-function needsHidden(type: AnyCrdt, { was, now }: Pass, { delta }: Entry, lacks: FieldSet): boolean {
-  if (isEmpty(lacks)) return false
-  const written = namesHeld(type, delta.state)
-  return fieldsAcross(type, was.state, now.state).some(
-    ({ name, parts }) => parts[0] !== parts[1] && hasField(lacks, name) && written.includes(name),
+/**
+ * Returns true if an entry follows a rejected change in a field that this store may no longer read. A rebase would need that field's
+ * content, unless the two write different keys.
+ *
+ * @param rejected The join of the rejected changes. The versions of a pass would not show what they removed from a hidden field.
+ */
+export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: Entry, lacks: FieldSet): boolean {
+  if (rejected.state === type.bottom) return false
+  return fieldsAcross(type, delta.state, rejected.state).some(
+    ({ name, type: field, parts }) =>
+      hasField(lacks, name) && !parts.includes(field.bottom) && !hasSameKeys(field, parts[0], parts[1], field.bottom),
   )
 }
 

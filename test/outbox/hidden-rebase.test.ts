@@ -1,0 +1,26 @@
+// A store cannot rebase a change in a field that it may no longer read. It asks for a void only where a rebase could matter.
+
+import { addWinsSet, change, openStruct, pnCounter, replica } from 'meldkit'
+import { expect, test } from 'vitest'
+import { fieldSet } from '../../src/node/field-set'
+import { needsHidden } from '../../src/node/outbox/settle'
+import type { AnyEdit } from './stories'
+
+const type = openStruct({ tags: addWinsSet<string>(), total: pnCounter(), visits: pnCounter() })
+const [confirmed] = change(type, replica(type, 'ann'), all => all.tags.add('old'))
+const hidden = fieldSet(['tags', 'total'])
+
+type Recipe = (all: AnyEdit) => void
+
+test.each<[string, Recipe, Recipe, boolean]>([
+  ['another element', all => all.tags.add('a'), all => all.tags.add('b'), false],
+  ['the same element', all => all.tags.add('a'), all => all.tags.delete('a'), true],
+  ['an element that it had removed', all => all.tags.clear(), all => all.tags.add('old'), true],
+  ['the same counter', all => all.total.increment(), all => all.total.increment(), true],
+  ['another hidden field', all => all.tags.add('a'), all => all.total.increment(), false],
+  ['a readable field', all => all.visits.increment(), all => all.visits.increment(), false],
+])('after a rejected change, a change of %s', (_, first, second, isVetoed) => {
+  const [pending, rejected] = change(type, confirmed, first)
+  const [, delta] = change(type, pending, second)
+  expect(needsHidden(type, rejected, { delta, undoes: undefined, isVoid: false }, hidden)).toBe(isVetoed)
+})
