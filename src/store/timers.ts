@@ -1,6 +1,9 @@
 /**
  * The named timers of a node, and repeating timers that all stores with one clock share: a thousand idle connections cost one.
  */
+
+import { memoByIdentity } from '../core/base/memo'
+import { sharedListener } from '../core/base/shared-listener'
 import { FewMap } from './few'
 import type { Clock } from './platform'
 
@@ -67,35 +70,29 @@ export class Timers {
 
 type After = Pick<Clock, 'after'>
 
-interface Interval {
-  readonly runs: Set<() => void>
-  cancel: () => void
-}
+/** For each clock, one source of ticks per interval. */
+const intervalsOf = /* @__PURE__ */ memoByIdentity((_: After) => new Map<number, Interval>())
 
-const intervals = /* @__PURE__ */ new WeakMap<After, Map<number, Interval>>()
+type Interval = readonly [clock: After, ms: number]
 
-/** Calls `run` every `ms` milliseconds, the first time after at most as long. Returns a function that ends it. The process does not wait. */
-export function repeating(clock: After, ms: number, run: () => void): () => void {
-  const byMs = intervals.get(clock) ?? new Map<number, Interval>()
-  intervals.set(clock, byMs)
-  const interval = byMs.get(ms) ?? begin(clock, ms)
-  byMs.set(ms, interval)
-  // The same function may be repeated twice.
-  const own = () => run()
-  interval.runs.add(own)
-  return () => {
-    if (!interval.runs.delete(own) || interval.runs.size > 0) return
-    interval.cancel()
-    byMs.delete(ms)
-  }
-}
-
-function begin(clock: After, ms: number): Interval {
-  const runs = new Set<() => void>()
+const onTick = /* @__PURE__ */ sharedListener(([clock, ms]: Interval, notify) => {
   const tick = (): void => {
-    interval.cancel = clock.after(ms, tick, false)
-    for (const run of [...runs]) if (runs.has(run)) run()
+    cancel = clock.after(ms, tick, false)
+    notify()
   }
-  const interval: Interval = { runs, cancel: clock.after(ms, tick, false) }
-  return interval
+  let cancel = clock.after(ms, tick, false)
+  return () => {
+    cancel()
+    intervalsOf(clock).delete(ms)
+  }
+})
+
+/**
+ * Calls `run` every `ms` milliseconds, the first time after at most as long. Returns a function that stops it.
+ * The timer does not keep the process alive.
+ */
+export function repeating(clock: After, ms: number, run: () => void): () => void {
+  const interval = intervalsOf(clock).get(ms) ?? [clock, ms]
+  intervalsOf(clock).set(ms, interval)
+  return onTick(interval, run)
 }

@@ -240,3 +240,10 @@ export function addChange(
   setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })
   markDirty(context, settings)
 }
+
+/** Adds voids to the ledger, and schedules its write. */
+export function addVoids(context: StepContext, settings: ClassSettings, voids: CausalContext): void {
+  const { ledger } = context.outbox[settings.of]
+  setClass(context, settings.of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, voids) } })
+  markDirty(context, settings, true)
+}

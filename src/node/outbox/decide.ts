@@ -34,7 +34,7 @@ import type { MessageOf } from '../sync/sync-message'
 import { rewriteName } from './agreement'
 import { isCostly } from './author-versions'
 import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
-import { contactOf, keepReasons, markDirty, post, setClass, setLink } from './context'
+import { addVoids, contactOf, keepReasons, post, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
 import { limitsFor, refuseForged, submittedEntries } from './incoming'
@@ -311,15 +311,11 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
   // After a jump of this clock, nobody should set theirs by it.
   if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
   if (reasons.length > 0) {
-    const { ledger, unsavedVoids } = context.outbox[of]
     const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
-    setClass(context, of, {
-      ledger: { ...ledger, voids: joinContexts(ledger.voids, voids) },
-      unsavedVoids: isVolatile ? unsavedVoids : joinContexts(unsavedVoids, voids),
-    })
+    addVoids(context, settings[of], voids)
     keepReasons(context, of, reasons)
-    markDirty(context, settings[of], true)
     if (isVolatile) publishVoids(context, of, voids)
+    else setClass(context, of, { unsavedVoids: joinContexts(context.outbox[of].unsavedVoids, voids) })
     note(context, 'change voided')
   }
   addAwaited(context, settings, from, of, known)
@@ -333,8 +329,7 @@ function mergeChecked({ context, settings, from, of }: Judging, changes: readonl
     const { ledger } = context.outbox[of]
     const id = replicaId(rewriteName, replicaIdParts(after.id).incarnation)
     const mark = rangeContext(id, 1, highestOf(ledger.voids, id) + 1)
-    setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, mark) } })
-    markDirty(context, settings[of], true)
+    addVoids(context, settings[of], mark)
     publishVoids(context, of, mark)
   }
   const delta = joinOf(settings[of].type, changes)

@@ -29,7 +29,7 @@ import type { StepContext } from '../part'
 import { tellMachines } from '../replicated/part'
 import { disputeName, haveSameDisputes, haveSameMissing, haveSameVerdicts } from './agreement'
 import { problemOf } from './checks'
-import { contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
+import { addVoids, contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
 import { releaseVoids } from './decide'
 import { startOver } from './direct-peers'
 import type { Confirmed } from './field-join'
@@ -73,8 +73,7 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
   const news = subtractContexts(voids, ledger.voids)
   if (!contextsDisjoint(news, context[of].sync.replica.seen) || !haveSameDisputes(news, emptyContext())) return false
   if (hasDots(news)) {
-    setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
-    markDirty(context, settings[of], true)
+    addVoids(context, settings[of], news)
     publishVoids(context, of, news)
   }
   // The other server has saved these, and its blanks follow. They must not reach a follower before their voids.

@@ -20,12 +20,12 @@ import { isOpenTo, submitTo } from './submit'
 
 export function submitToAll(context: StepContext, settings: OutboxSettings): void {
   const { role, contacts, upstream } = context.outbox
+  const hasSecondServer = upstream !== undefined && [...contacts.keys()].some(name => isSecondServer(context, name))
   for (const [name, { isSlow, isSink, source, queue }] of contacts) {
     // Nothing else wakes an authority that sends its state to an equal.
     if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
-    if (source?.isOpen && upstream !== undefined && [...contacts.keys()].some(other => isSecondServer(context, other)))
-      passOn(context, settings, name)
+    if (source?.isOpen && hasSecondServer) passOn(context, settings, name)
     if (isSink && role === 'follower') for (const of of classes) sendAccepted(context, settings, name, of)
     submitTo(context, settings, name, of => role === 'follower' && getsEntries(context, settings[of], name))
   }

@@ -7,7 +7,6 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
-  joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { merge } from '../../replica/merge'
@@ -17,7 +16,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
-import { addIrreversible, confirmedOf, markDirty, setClass, setFollower, shownOf } from './context'
+import { addIrreversible, addVoids, confirmedOf, markDirty, setFollower, shownOf } from './context'
 import type { Exported } from './entry'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots } from './ledger'
@@ -55,8 +54,7 @@ export function importVoids(context: StepContext, settings: OutboxSettings, of: 
   const { ledger } = context.outbox[of]
   const news = subtractContexts(subtractContexts(voids, ledger.voids), shownOf(context, of).seen)
   if (!hasDots(news)) return
-  setClass(context, of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, news) } })
-  markDirty(context, settings[of], true)
+  addVoids(context, settings[of], news)
   if ([...context.outbox.contacts.values()].some(({ isSink }) => isSink))
     settings.serving().publishVoids(context, of, news)
 }
