@@ -192,7 +192,8 @@ export class Cluster {
           return
         }
         const isProvisional = hasEdge(this.schedule) && level === 'accepted' && kind === 'ok'
-        change.answers.push({ level, kind, isProvisional, to, atMs: this.world.now() })
+        const reason = kind === 'failed' ? outcome.reason : ''
+        change.answers.push({ level, kind, reason, isProvisional, to, atMs: this.world.now() })
         this.history.log(`  ${to.by} is told: #${change.number} ${level} ${kind}`)
         this.history.count(`receipt ${kind}${to === change.life ? '' : ' in a later store'}`)
       })

@@ -30,6 +30,8 @@ const gained = (before: Counts, after: Counts): string[] =>
 
 export class Editor {
   private tokens = 0
+  /** The users and classes with an undo that also reverted steps without a visible effect. Its redo repeats them as one change. */
+  private readonly skippers = new Set<string>()
   private readonly usedDigits = new Set<string>()
 
   constructor(
@@ -91,7 +93,8 @@ export class Editor {
         : [effectOf(field, counts, countsIn(running, field), noNotes())]
     })
     // The history does not say which step it reverts. A step of one change shares a field with its undo.
-    const isGrouped = this.cluster.devices.get(life.user)!.undoGroupMs > 0
+    const isGrouped = this.cluster.devices.get(life.user)!.undoGroupMs > 0 || this.skippers.has(`${life.user} ${of}`)
+    if (store.status().server.pending > pending + 1) this.skippers.add(`${life.user} ${of}`)
     const sharesField = (change: Change) => change.effects.some(({ field }) => effects.some(own => own.field === field))
     const reverts = own.filter(change => isGrouped || !effects[0] || sharesField(change))
     this.record(running, receipt, of, effects, reverts)

@@ -151,27 +151,46 @@ export class Facts {
    * and has now rejected that for lack of permission.
    */
   sharesDisputedField(change: Change): boolean {
-    const isDisputed = (other: Change): boolean => {
-      const failure = other.answers.find(({ kind }) => kind === 'failed')
-      const isShown = [...other.shownBy.keys()].some(({ user }) => user !== other.life.user)
-      const wasAccepted = isShown || other.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
-      return wasAccepted && this.lossesOf(other).some(({ atMs }) => failure !== undefined && atMs <= failure.atMs)
-    }
     const sharesField = (other: Change): boolean =>
       this.fieldsOf(other).some(field => this.fieldsOf(change).includes(field))
     return (
       this.lossesOf(change).length > 0 &&
-      this.history.changes.some(other => other !== change && sharesField(other) && isDisputed(other))
+      this.history.changes.some(other => other !== change && sharesField(other) && this.isDisputed(other))
+    )
+  }
+
+  /** Returns true if the server accepted a change, lost it, and then rejected it. */
+  isDisputed(change: Change): boolean {
+    const failure = change.answers.find(({ kind }) => kind === 'failed')
+    const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
+    const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
+    // A removal leaves no token that shows its acceptance. It counts if it was allowed until the loss, and the server has warned.
+    const wasAllowed = (untilMs: number): boolean =>
+      change.effects.every(({ adds }) => adds.length === 0) &&
+      this.isAlwaysPermitted(change, change.life.user, untilMs) &&
+      this.fieldsOf(change).some(field => this.isReportedIncomplete(field))
+    return this.lossesOf(change).some(
+      ({ atMs }) => failure !== undefined && atMs <= failure.atMs && (wasAccepted || wasAllowed(atMs)),
+    )
+  }
+
+  /** Returns true if a server has warned that a field may lack changes. */
+  isReportedIncomplete(field: string): boolean {
+    return this.history.warnings.some(text =>
+      /\. ([^.]*) may lack changes/.exec(text)?.[1]?.split(', ').includes(field),
     )
   }
 
   /**
    * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt: it empties the
-   * store, or restores several entries under one writer.
+   * store, or restores several entries under one writer. So does a write whose author has an earlier entry beside another one.
    */
-  mayLookLikeLog(field: string): boolean {
+  mayLookLikeLog(field: string, write: Change): boolean {
     const isUndo = ({ reverts, effects }: Change): boolean => !!reverts && effects.some(each => each.field === field)
-    return this.traitsOf(field).isUndeclared === true && this.history.changes.some(isUndo)
+    const { removes } = write.effects.find(each => each.field === field)!
+    const isOwn = (token: string): boolean => this.history.creators.get(keyOf(field, token))?.life === write.life
+    const isInDoubt = this.history.changes.some(isUndo) || (removes.length > 1 && removes.some(isOwn))
+    return this.traitsOf(field).isUndeclared === true && isInDoubt
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */

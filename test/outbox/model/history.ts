@@ -32,6 +32,8 @@ export interface Effect {
 export interface Answer {
   readonly level: 'accepted' | 'all'
   readonly kind: 'ok' | 'failed'
+  /** Empty unless it failed. */
+  readonly reason: string
   /** True if it may be the word of an edge. */
   readonly isProvisional: boolean
   readonly atMs: number
@@ -99,6 +101,8 @@ export interface History {
   /** Each undo or redo that wrote something: what it may have reverted, and the tokens of each field afterwards. */
   readonly undos: { readonly changes: readonly Change[]; readonly shown: ReadonlyMap<string, Counts> }[]
   readonly grants: Grant[]
+  /** The warnings that the stores have logged. */
+  readonly warnings: readonly string[]
   /** The elements that a token has been inside, by `keyOf`. */
   readonly parents: Map<string, Set<string>>
   /** The change that first wrote a token, by `keyOf`. */
@@ -114,9 +118,9 @@ export interface History {
 
 export const keyOf = (field: string, token: string): string => `${field} ${token}`
 
-export function newHistory(now: () => number): History {
+export function newHistory(now: () => number, warnings: readonly string[]): History {
   const history: History = {
-    ...{ changes: [], losses: [], undos: [], grants: [], findings: [], trace: [] },
+    ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),

@@ -4,7 +4,7 @@
 // token must agree with the changes that added and removed it.
 
 import { Facts } from './facts'
-import { type Change, changeText, type History, keyOf } from './history'
+import { type Change, changeText, type Effect, type History, keyOf } from './history'
 import type { Schedule } from './schedule'
 import { hasEdge } from './schedule'
 import { type Counts, initialToken, isBad, isDigit } from './tokens'
@@ -128,12 +128,14 @@ class Oracle {
     if (calls > 1 && facts.lossesOf(change).length === 0)
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
+    const namesLoss = failure.reason.includes('that the server has lost')
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
+    else if (namesLoss && this.followsLostEdit(change)) history.count('rejected edit of lost content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
   }
@@ -166,6 +168,23 @@ class Oracle {
     )
   }
 
+  /** The same exception, for an edit that replaces the mark of a lost edit of its row, or inserts next to lost, deleted text. */
+  private followsLostEdit(change: Change): boolean {
+    const { facts, history } = this
+    const lost = history.changes.filter(
+      other => other.number < change.number && facts.lossesOf(other).length > 0 && !this.isSure(other),
+    )
+    return change.effects.some(({ field, touches }) => {
+      const isRelated = (other: Effect): boolean =>
+        other.touches.some(token => touches.includes(token)) ||
+        (facts.traitsOf(field).isOrdered === true && other.adds.length > 0)
+      return (
+        facts.isReportedIncomplete(field) &&
+        lost.some(({ effects }) => effects.some(other => other.field === field && isRelated(other)))
+      )
+    })
+  }
+
   /** The same exception, for an insertion whose neighbor stays lost. */
   private isNextToLost({ effects, number }: Change): boolean {
     const { facts, history } = this
@@ -196,13 +215,19 @@ class Oracle {
     } else if (count !== 1) {
       if (this.mayCount(field, token, count)) history.count('concurrent undo of a counter or copy')
       else history.find('doubled', `${name} counts ${count} times`)
-    } else if (creator && !facts.changesThat('adds', field, token).some(each => !each.reverts && this.isPossible(each)))
+    } else if (creator && !facts.changesThat('adds', field, token).some(each => this.mayHaveWritten(each, creator)))
       history.find('ghost', `${name} is visible, although ${changeText(creator)} had no effect`)
     else {
       const remover = facts.changesThat('removes', field, token).find(change => this.isFinal(field, token, change))
       const overwriter = remover ?? this.overwriterOf(field, token)
       if (overwriter) history.find('revived', `${name} is visible, although ${changeText(overwriter)} removed it`)
     }
+  }
+
+  /** An undo restores no rejected content, unless another user had written it and the server had first accepted it. */
+  private mayHaveWritten(change: Change, creator: Change): boolean {
+    const wasConfirmed = change.life.user !== creator.life.user && this.facts.isDisputed(creator)
+    return this.isPossible(change) && (!change.reverts || wasConfirmed)
   }
 
   /** An undo can restore what its author does not see: the fields of another schema version, or a write that lost. */
@@ -313,13 +338,13 @@ class Oracle {
   /** Returns a write that replaced the void write which had replaced the token. It must remove the token too. */
   private overwriterOf(field: string, token: string): Change | undefined {
     const { facts } = this
-    if (!facts.traitsOf(field).overwrites || facts.mayLookLikeLog(field)) return undefined
+    if (!facts.traitsOf(field).overwrites) return undefined
     return facts
       .changesThat('removes', field, token)
       .filter(change => !this.isPossible(change) && !change.reverts)
       .flatMap(({ effects }) => effects.flatMap(effect => (effect.field === field ? effect.adds : [])))
       .flatMap(replacement => facts.changesThat('removes', field, replacement))
-      .find(change => !change.reverts && this.isFinal(field, token, change))
+      .find(change => !change.reverts && !facts.mayLookLikeLog(field, change) && this.isFinal(field, token, change))
   }
 
   /**

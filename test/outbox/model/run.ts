@@ -262,7 +262,7 @@ class Run {
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
   return inWorld({ ...schedule, eventsMax: eventsMax * serversOf(schedule.topology).length }, async world => {
-    const history = newHistory(world.now)
+    const history = newHistory(world.now, world.warnings)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
     history.log(`${world.events()} events`)
     return history
