@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_100, esbuild: 87_750 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 110_200, esbuild: 112_900 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 84_600, esbuild: 86_300 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 108_450, esbuild: 111_200 } },
 ]
 
 const sourceOf = ({ type, add }) => `
