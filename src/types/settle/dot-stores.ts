@@ -32,7 +32,9 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
   const returned = onlyIn(now, was)
   // A register has one entry of each writer, and an earlier write of the author would have replaced the others.
   if (live.some((entry, i) => entry.id === live[i - 1]?.id)) return true
-  if (without(live, returned).some(({ id }) => id === own.id)) return true
+  // That write may have been concurrent to another tab's, which this one replaces too.
+  const resolvesConflict = delta.some(isLive) && onlyIn(was, now).some(({ id }) => id !== own.id)
+  if (!resolvesConflict && without(live, returned).some(({ id }) => id === own.id)) return true
   if (!delta.every(isLive)) return false
   const after = (change: Store): unknown => type.view(type.join(now, change, emptyContext(), emptyContext(), null))
   return !looksSame(after(delta), after(replacing)) && !looksSame(after(delta), type.view(now))
