@@ -17,6 +17,11 @@ export class Facts {
     return kinds[this.schedule.fields.find(({ name }) => name === field)!.kind]!
   }
 
+  /** Returns true if an insertion into a field names its neighbor. */
+  isSequence(field: string): boolean {
+    return /text|list|movable/i.test(this.schedule.fields.find(({ name }) => name === field)!.kind)
+  }
+
   /** Returns the changes that add, remove or touch a token. */
   changesThat(verb: 'adds' | 'removes' | 'touches', field: string, token: string): Change[] {
     return this.history.changes.filter(({ effects }) =>
@@ -153,9 +158,22 @@ export class Facts {
   sharesDisputedField(change: Change): boolean {
     const sharesField = (other: Change): boolean =>
       this.fieldsOf(other).some(field => this.fieldsOf(change).includes(field))
+    // If it now accepts what it had rejected, no field can be restored.
+    const blocksRepair = (other: Change): boolean =>
+      (sharesField(other) && this.isDisputed(other)) ||
+      (this.isRevivedByBackup(other) && [...other.shownBy.keys()].some(({ isLast }) => isLast))
     return (
-      this.lossesOf(change).length > 0 &&
-      this.history.changes.some(other => other !== change && sharesField(other) && this.isDisputed(other))
+      this.lossesOf(change).length > 0 && this.history.changes.some(other => other !== change && blocksRepair(other))
+    )
+  }
+
+  /** Returns true if a change may have been backed up, lost and rejected, before that backup was restored. */
+  private isRevivedByBackup(change: Change): boolean {
+    const failedMs = change.answers.find(({ kind }) => kind === 'failed')?.atMs ?? Number.NaN
+    const { losses } = this.history
+    return losses.some(
+      ({ atMs, keptMs }) =>
+        atMs >= failedMs && keptMs >= change.atMs && losses.some(lost => keptMs <= lost.atMs && lost.atMs <= failedMs),
     )
   }
 
@@ -174,6 +192,13 @@ export class Facts {
     )
   }
 
+  /** The limit that a relay server restores nothing of a lost change, after 30 s, if the user may restore only a part of it. */
+  isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
+    const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
+    const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
+    return this.schedule.topology === 'relay' && hasWaited && isRestricted
+  }
+
   /** Returns true if a server has warned that a field may lack changes. */
   isReportedIncomplete(field: string): boolean {
     return this.history.warnings.some(text =>
@@ -183,14 +208,11 @@ export class Facts {
 
   /**
    * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt: it empties the
-   * store, or restores several entries under one writer. So does a write whose author has an earlier entry beside another one.
+   * store, or restores several entries under one writer.
    */
-  mayLookLikeLog(field: string, write: Change): boolean {
+  mayLookLikeLog(field: string): boolean {
     const isUndo = ({ reverts, effects }: Change): boolean => !!reverts && effects.some(each => each.field === field)
-    const { removes } = write.effects.find(each => each.field === field)!
-    const isOwn = (token: string): boolean => this.history.creators.get(keyOf(field, token))?.life === write.life
-    const isInDoubt = this.history.changes.some(isUndo) || (removes.length > 1 && removes.some(isOwn))
-    return this.traitsOf(field).isUndeclared === true && isInDoubt
+    return this.traitsOf(field).isUndeclared === true && this.history.changes.some(isUndo)
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */
@@ -201,10 +223,15 @@ export class Facts {
     return (!isNamed || operation.includes('~')) && rolesOf(this.history, life.user, atMs).some(isReader)
   }
 
-  /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". */
+  /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". The backup may also hold it. */
   mayForgetVoid(change: Change): boolean {
     const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.life.user && tabs > 1)
     const isForgotten = this.lossesOf(change).some(({ isCrash }) => !isCrash)
-    return isForgotten && (hasTabs || change.answers.some(({ kind, to }) => kind === 'failed' && !to.survives))
+    return (
+      isForgotten &&
+      (this.isRevivedByBackup(change) ||
+        hasTabs ||
+        change.answers.some(({ kind, to }) => kind === 'failed' && !to.survives))
+    )
   }
 }

@@ -135,7 +135,7 @@ class Oracle {
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
-    else if (namesLoss && this.followsLostEdit(change)) history.count('rejected edit of lost content')
+    else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
   }
@@ -169,18 +169,16 @@ class Oracle {
   }
 
   /** The same exception, for an edit that replaces the mark of a lost edit of its row, or inserts next to lost, deleted text. */
-  private followsLostEdit(change: Change): boolean {
+  private followsLostEdit({ effects, number, life }: Change, failedMs: number): boolean {
     const { facts, history } = this
-    const lost = history.changes.filter(
-      other => other.number < change.number && facts.lossesOf(other).length > 0 && !this.isSure(other),
-    )
-    return change.effects.some(({ field, touches }) => {
+    const lost = history.changes.filter(other => other.number < number && facts.lossesOf(other).length > 0)
+    return effects.some(({ field, touches }) => {
       const isRelated = (other: Effect): boolean =>
-        other.touches.some(token => touches.includes(token)) ||
-        (facts.traitsOf(field).isOrdered === true && other.adds.length > 0)
-      return (
-        facts.isReportedIncomplete(field) &&
-        lost.some(({ effects }) => effects.some(other => other.field === field && isRelated(other)))
+        other.touches.some(token => touches.includes(token)) || (facts.isSequence(field) && other.adds.length > 0)
+      const wasMissing = (other: Change): boolean =>
+        (!this.isSure(other) && facts.isReportedIncomplete(field)) || facts.isRepairRefused(other, life.user, failedMs)
+      return lost.some(
+        other => wasMissing(other) && other.effects.some(each => each.field === field && isRelated(each)),
       )
     })
   }
@@ -338,13 +336,13 @@ class Oracle {
   /** Returns a write that replaced the void write which had replaced the token. It must remove the token too. */
   private overwriterOf(field: string, token: string): Change | undefined {
     const { facts } = this
-    if (!facts.traitsOf(field).overwrites) return undefined
+    if (!facts.traitsOf(field).overwrites || facts.mayLookLikeLog(field)) return undefined
     return facts
       .changesThat('removes', field, token)
       .filter(change => !this.isPossible(change) && !change.reverts)
       .flatMap(({ effects }) => effects.flatMap(effect => (effect.field === field ? effect.adds : [])))
       .flatMap(replacement => facts.changesThat('removes', field, replacement))
-      .find(change => !change.reverts && !facts.mayLookLikeLog(field, change) && this.isFinal(field, token, change))
+      .find(change => !change.reverts && this.isFinal(field, token, change))
   }
 
   /**
