@@ -21,7 +21,7 @@ import { type Seed, seedingOf } from './seeding'
 import { merge } from './verbs'
 
 export { hasSameKeys } from '../types/settle/harmless-undo'
-export { insertsNextTo, meetsWaiting, waitsInVain } from '../types/settle/waiting'
+export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 
 /**
  * Returns what stays of a rejected change: its dots, and the sequence elements that it inserted, as tombstones.

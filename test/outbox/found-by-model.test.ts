@@ -499,3 +499,37 @@ test(
     expect([outcomes, server.note.value, ann.note.value]).toEqual([['failed', 'failed'], '', ''])
   }),
 )
+
+test.each(variants)(
+  'text next to content that a relay server has lost for good is rejected: %s',
+  (_, of, schema, hasRoles) =>
+    story(hasRoles, async w => {
+      let write: true | string[] = true
+      const options = { disk: w.disk(), relay: w.relay().line(), authorize: () => ({ write }) }
+      const crashing = await w.serve(schema, options)
+      const line = w.at.line()
+      const ann = await w.open(schema, { peers: [line] })
+      await w.pass(1000)
+      options.disk.delayMs = 5000
+      options.relay.cut()
+      crashing.transaction(of, all => {
+        all.note.insert(0, 'lost')
+        all.total.increment()
+      })
+      await w.pass(100)
+      w.crash(crashing)
+      const receipts = [4, 5].map(at => ann.note.change(note => note.insert(at, '!')))
+      const other = ann.tags.change(tags => tags.add('kept'))
+      // A relay takes a repair only as a whole, and records no missing dots.
+      write = ['note', 'tags']
+      options.disk.delayMs = 2
+      options.relay.heal()
+      const server = await w.serve(schema, options)
+      await w.pass(60_000)
+      const outcomes = []
+      for (const receipt of [...receipts, other]) outcomes.push(await w.reached(receipt))
+      expect([outcomes, server.note.value, ann.note.value]).toEqual([['failed', 'failed', 'ok'], '', ''])
+      expect(await w.reached(ann.note.change(note => note.insert(0, 'new')))).toBe('ok')
+      expect(server.note.value).toBe('new')
+    })(),
+)

@@ -5,6 +5,7 @@ import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import * as entry from '../../src/node/outbox/entry'
+import * as settle from '../../src/replica/settle'
 import { replacing } from './model/mutants'
 import { story, transports, variants } from './stories'
 
@@ -222,9 +223,14 @@ test(
   }),
 )
 
-test(
-  'a blank does not reveal text that was sent ahead of it, which no rule has seen',
-  story(true, async w => {
+test.each([
+  ['is rejected', false],
+  ['is not revealed by a blank, if the server holds it already', true],
+])(
+  'text that was sent ahead of its neighbor, so that no rule can see it, %s',
+  story(true, async (w, _: string, isHeld: boolean) => {
+    // A repair or an earlier release can leave such text.
+    if (isHeld) onTestFinished(replacing(settle, 'staysWaiting', () => () => false)())
     const schema = { note: eventual(text()), likes: eventual(pnCounter()) }
     const rules = rulesOf(schema, { likes: () => 'No', note: ({ after }) => !after.includes('bad') || 'No' })
     const server = await w.serve(schema, { rules })
@@ -237,6 +243,6 @@ test(
     })
     eve.note.change(note => note.insert(1, 'bad'))
     await w.pass(1000)
-    expect([server.note.value, w.rejections.length]).toEqual(['', 1])
+    expect([server.note.value, w.rejections.length]).toEqual(['', isHeld ? 1 : 2])
   }),
 )

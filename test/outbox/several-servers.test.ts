@@ -49,6 +49,37 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'text next to content that only an unreachable member has waits for it',
+    story(hasRoles, async w => {
+      const authorize = (_: unknown, { name }: { name: string }) => name !== 'ann' || { write: ['note'] }
+      const { a, b, atA, atB, between } = await pair(w, () => ({ ...asMembers(), authorize }))
+      const [toA, toB] = [atA.line(), atB.line()]
+      toB.cut()
+      const ann = await w.open(schema, { replica: 'ann', peers: [toA, toB] })
+      between.cut()
+      // Ann may not restore the cells, and they take several round trips to arrive.
+      a.transaction(of, ({ note, cells }) => {
+        note.insert(0, 'there')
+        for (let i = 0; i < 12_000; i++) cells.set(`${i}`, i)
+      })
+      await w.pass(1000)
+      toA.cut()
+      const receipt = ann.note.change(note => note.insert(5, '!'))
+      toB.heal()
+      await w.pass(40_000)
+      between.latencyMs = 400
+      between.heal()
+      await w.pass(20_000)
+      expect([await w.reached(receipt), ...[a, b, ann].map(({ note }) => note.value)]).toEqual([
+        'ok',
+        'there!',
+        'there!',
+        'there!',
+      ])
+    }),
+  )
+
+  test(
     'a change that one member accepts is not rejected by another one with stricter rules',
     story(hasRoles, async w => {
       const limit = rulesOf(schema, { total: ({ after }) => after <= 10 || 'Too much' })

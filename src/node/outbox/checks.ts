@@ -16,10 +16,9 @@ import {
   blankDelta,
   emptyChange,
   hasCustomBlank,
-  insertsNextTo,
   meetsWaiting,
   restampDelta,
-  waitsInVain,
+  staysWaiting,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
@@ -50,27 +49,26 @@ export function problemOf(
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
   if (rejection !== undefined) return rejection
   const reason = sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
-  return reason === undefined
-    ? isWhole
-      ? missingCause(type, context.outbox[of].ledger, delta, before, after)
-      : undefined
-    : { reason, data: [] }
+  if (reason !== undefined) return { reason, data: [] }
+  return isWhole ? missingCause(type, context.outbox[of].ledger, delta, after) : undefined
 }
 
-/** Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair. */
+/**
+ * Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair.
+ *
+ * A sender's causes arrive before its change, so an insertion that waits has lost its neighbor. The ledger need not list that
+ * one: a refused repair leaves no missing dots.
+ */
 export function missingCause(
   type: AnyCrdt,
   ledger: Ledger,
   delta: Delta<AnyCrdt>,
-  before: Version,
   after: Version,
 ): Rejection | undefined {
-  if (!hasDots(missingAnywhere(ledger))) return undefined
+  if (!hasDots(missingAnywhere(ledger)) && !staysWaiting(type, delta.state, after.state)) return undefined
   const fields = fieldsAcross(type, delta.state, after.state).filter(field => {
+    if (staysWaiting(field.type, field.parts[0], field.parts[1])) return true
     const missing = subtractContexts(missingIn(ledger, field.name), delta.seen)
-    if (insertsNextTo(field.type, field.parts[0], missing)) return true
-    // Its neighbor may be the tombstone of a void insertion, which itself waits for missing content.
-    if (hasDots(missing) && waitsInVain(field.type, field.parts[0], field.parts[1], before.seen)) return true
     if (contextsDisjoint(delta.ahead, missing)) return false
     const writer = hashWriter(0)
     field.type.write(writer, field.parts[0])

@@ -14,7 +14,9 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import { authoredDots } from '../../core/clock/initial-writer'
 import { countReplicas } from '../../core/clock/replica-map'
+import { neighborsOf } from '../../replica/settle'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
@@ -57,7 +59,11 @@ export function isTrusted(context: StepContext, settings: OutboxSettings, from: 
 /** Starts a round for the entries of a follower, and ignores its further submits until they are decided. */
 export function askForHolds({ context, settings, from, of }: Judging, entries: readonly Entry[]): void {
   const round = context.outbox.round + 1
-  const dots = entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  const { seen } = context[of].sync.replica
+  // An insertion is void without its neighbor. So if another server has that, it must arrive first.
+  const heldFor = ({ delta }: Entry): CausalContext =>
+    authoredDots(joinContexts(dotsOf(delta), subtractContexts(neighborsOf(settings[of].type, delta.state), seen)))
+  const dots = entries.map(heldFor).reduce(joinContexts, emptyContext())
   const asked = equalsOf(context, settings)
   const next = {
     from,

@@ -301,7 +301,7 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
       isVoid || settings.options.isRelayed
         ? { reason: otherVerdicts, data: [] }
         : (problemOf(judging, held.replica, next.replica, delta, false) ??
-          missingCause(type, held.ledger, delta, held.replica, next.replica))
+          missingCause(type, held.ledger, delta, next.replica))
     if ((isBlank && !settings.options.isRelayed) || problem === undefined) held = next
     else {
       if (held !== before) break

@@ -2,30 +2,33 @@
  * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not list it.
  */
 
-import { type CausalContext, hasSeen } from '../../core/clock/causal-context'
+import { type CausalContext, collectDot, contextOfDots, contextsDisjoint } from '../../core/clock/causal-context'
 import type { AnyCrdt } from '../contract'
 import { heldAt, type ListState } from '../sequences/list/list-edit'
 import type { SequenceState } from '../sequences/state'
-import { isSequence, itemTypeOf, mapParts } from './structure'
+import { dotsOfPieces } from '../sequences/tombstones'
+import { cellOf, isDotStore, isSequence, itemTypeOf, mapParts } from './structure'
 
-/** Returns true if a delta inserts next to an element with one of some dots. */
-export function insertsNextTo(type: AnyCrdt, delta: unknown, dots: CausalContext): boolean {
-  return someSequence(type, delta, type.bottom, ({ pending }) =>
-    pending.pieces.some(({ parentId, parentCounter }) => hasSeen(dots, parentId, parentCounter)),
+/** Returns true if an insertion of a delta still waits in the state that has merged it. */
+export function staysWaiting(type: AnyCrdt, delta: unknown, merged: unknown): boolean {
+  return someSequence(
+    type,
+    delta,
+    merged,
+    (own, { pending: { pieces } }) =>
+      pieces.length > 0 && !contextsDisjoint(dotsOfPieces(own.pending.pieces), dotsOfPieces(pieces)),
   )
 }
 
-/** Returns true if an insertion of a delta still waits after the merge, although the element next to it has one of the dots `seen`. */
-export function waitsInVain(type: AnyCrdt, delta: unknown, merged: unknown, seen: CausalContext): boolean {
-  return someSequence(type, delta, merged, (own, { pending }) =>
-    own.pending.pieces.some(
-      ({ id, counter, parentId, parentCounter }) =>
-        hasSeen(seen, parentId, parentCounter) &&
-        pending.pieces.some(
-          piece => piece.id === id && piece.counter <= counter && counter < piece.counter + piece.length,
-        ),
-    ),
-  )
+/** Returns the dots of the elements that a delta inserts next to. */
+export function neighborsOf(type: AnyCrdt, delta: unknown): CausalContext {
+  let dots: ReturnType<typeof collectDot> | undefined
+  someSequence(type, delta, type.bottom, ({ pending }) => {
+    for (const { parentId, parentCounter } of pending.pieces)
+      if (parentCounter > 0) dots = collectDot(dots, parentId, parentCounter)
+    return false
+  })
+  return contextOfDots(dots)
 }
 
 /** Returns true if insertions wait in a sequence that a delta edits. */
@@ -40,6 +43,8 @@ function someSequence(
   state: unknown,
   test: (delta: SequenceState, state: SequenceState) => boolean,
 ): boolean {
+  // A set or map of plain values may be long, and has no sequences.
+  if (isDotStore(cellOf(type) ?? type)) return false
   if (!isSequence(type))
     return (
       mapParts(type, delta, [state], (child, part, [held]) =>
