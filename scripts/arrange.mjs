@@ -7,7 +7,7 @@ import { reach } from './statements.mjs'
 
 /** Paths below src/, each next to those with similar code. The longest match counts. */
 const order = [
-  ...['core/collections/', 'core/clock/', 'core/base/', 'core/codec/', 'types/', 'replica/'],
+  ...['core/collections/', 'core/clock/', 'core/codec/', 'types/', 'replica/'],
   ...['node/sync/', 'node/wire/', 'node/outbox/', 'node/replicated/', 'node/', 'guarantees/'],
   ...['store/report', 'store/receipts', 'store/verbs', 'store/exported', 'store/make-', 'store/', 'store/connections/'],
 ]

@@ -49,8 +49,8 @@ export async function link() {
   ])
 }
 
-/** All that a store needs of these folders shares one file. */
-const primitives = /^src\/(core|types|replica)\//
+/** All that a store needs of these folders shares one file. `core/base` stays apart, since small entry points need only that. */
+const primitives = /^src\/(core\/(collections|clock|codec)|types|replica)\//
 
 /**
  * Groups the statements by the roots that need them, so the groups form no cycles.
