@@ -533,3 +533,28 @@ test.each(variants)(
       expect(server.note.value).toBe('new')
     })(),
 )
+
+test.each([300, 700, 1100, 1500, 2500])(
+  'a client that crashes %i ms after it may read a field again still gets that field',
+  story(true, async (w, ms: number) => {
+    let permissions: object = { read: ['tags'], write: ['tags'] }
+    const server = await w.serve(schema, { authorize: () => permissions })
+    server.total.change(total => total.increment(5))
+    const options = { replica: 'ann', disk: w.disk(), peers: [w.at.line()] }
+    const crashing = await w.open(schema, options)
+    await w.pass(1000)
+    // The new state arrives while this change is being written.
+    options.disk.delayMs = 500
+    crashing.tags.change(tags => tags.add('first'))
+    await w.pass(50)
+    permissions = { write: true }
+    server.permit('ann', permissions)
+    await w.pass(ms)
+    w.crash(crashing)
+    options.disk.delayMs = 2
+    await w.pass(10)
+    const ann = await w.open(schema, options)
+    await w.pass(5000)
+    expect([ann, server].map(({ total, tags }) => [total.value, ...tags.value])).toEqual(Array(2).fill([5, 'first']))
+  }),
+)

@@ -23,6 +23,7 @@ import { classes, type DataClass } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { write, writerIn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
 import { lacksOf } from '../replicated/partial-state'
@@ -121,9 +122,22 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   for (const [name, { hello }] of context.outbox.contacts)
     if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
-  context[of] = { ...context[of], disk: replaced(context[of].disk, replica) }
-  markDirty(context, settings[of], true)
-  write(context, settings[of])
+  replaceOnDisk(context, settings[of])
+}
+
+/**
+ * Writes the new state in this step, together with the record of its hidden fields. If it waited for a write in flight, a crash
+ * could leave the old state with the new list, and a field that seems complete would stay empty.
+ */
+function replaceOnDisk(context: StepContext, settings: ClassSettings): void {
+  const { of } = settings
+  const { writing, ...disk } = replaced(context[of].disk, context[of].sync.replica)
+  // The storage keeps the order of writes, so this one stands for the one in flight too.
+  const records = writing === undefined ? disk.records : [...disk.records, writing.record]
+  context[of] = { ...context[of], disk: { ...disk, records, writing: undefined } }
+  setClass(context, of, { disk: { ...context.outbox[of].disk, writing: undefined } })
+  markDirty(context, settings, true)
+  write(context, settings)
 }
 
 /** Changes that were restored in all fields are doubtful no more. Those whose voids the authority has forgotten become so. */
