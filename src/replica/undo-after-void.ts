@@ -41,7 +41,7 @@ export function undoRevealsVoid(
   const states = [...was, ...now].map(({ state }) => state)
   let reveals = false
   mapParts(type, change.state, states, (field, part, [wasBefore, wasAfter, nowBefore, nowAfter]) => {
-    if (reveals || wasBefore === nowBefore || onlyAdds(field, part)) return part
+    if (reveals || wasBefore === nowBefore || onlyAdds(field, part, wasBefore, nowBefore)) return part
     if (!isAffected && hasSameKeys(field, part, wasBefore, nowBefore)) return part
     const replica = replicaOf<AnyCrdt>(authorOf(change), { ...now[1], state: nowAfter }, emptyDeltaLog())
     const undo = (before: unknown, after: unknown) =>

@@ -279,3 +279,26 @@ test(
     expect([await w.reached(receipt!), server.title.value, ann.title.value]).toEqual(['failed', 'later', 'later'])
   }),
 )
+
+describe('the first edit in a row of a plain map whose creation is rejected', () => {
+  const type = orMap(struct({ title: lwwRegister(''), votes: pnCounter(), note: text(), labels: addWinsSet() }))
+  const edit: Edit = rows => {
+    rows.at('k').note.insert(0, 'later')
+    rows.at('k').votes.increment()
+    rows.at('k').labels.add('later')
+  }
+  const edits: Case = ['orMap', type, () => undefined, rows => rows.at('k').title.set('rejected'), edit]
+
+  test.each(['before', 'after'])(
+    'can be undone %s the verdict',
+    story(true, async (w, when: string) => {
+      const { ann, history, connect } = await offline(w, edits)
+      if (when === 'after') await connect()
+      history.undo()
+      const value = await connect()
+      expect(JSON.parse(value)).toEqual({ k: { title: '', votes: 0, note: '', labels: [] } })
+      expect(json(ann.field.value)).toBe(value)
+      expect(w.rejections.map(({ reason }) => reason)).toEqual(['No'])
+    }),
+  )
+})

@@ -5,17 +5,34 @@
 import { countReplicas, everyReplica } from '../../core/clock/replica-map'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
+import { type DotFun, isLive } from '../dot-fun'
+import type { Row } from '../row-marks'
 import { isEmptyTree } from '../sequences/span-tree'
 import type { SequenceState } from '../sequences/state'
-import { cellOf, isCounter, isDotStore, isSequence, mapParts } from './structure'
+import { isStruct } from '../shape'
+import { isRow } from './rows'
+import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, mapParts } from './structure'
 
-/** Returns true if a delta only inserts into a sequence, or only counts. Its undo restores nothing. */
-export function onlyAdds(type: AnyCrdt, delta: unknown): boolean {
+/**
+ * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo restores nothing.
+ *
+ * The marks of a row do not qualify, because adding one can delete the row.
+ */
+export function onlyAdds(type: AnyCrdt, delta: unknown, was: unknown, now: unknown): boolean {
+  if (cellOf(type) || isStruct(type) || (isRow(type) && (delta as Row)[0] === type.bottom[0])) {
+    const kept = mapParts(type, delta, [was, now], (child, part, [old, next]) =>
+      onlyAdds(child, part, old, next) ? part : undefined,
+    )
+    return kept !== undefined
+  }
+  if (isDotStore(type)) return was === now && (delta as DotFun<unknown>).every(isLive)
   if (isCounter(type, delta)) return everyReplica(delta as CounterState, ({ baseAt }) => baseAt === 0)
   if (!isSequence(type)) return false
   const { root, writerLogs, pending, revivals } = delta as SequenceState
-  const others = countReplicas(writerLogs) + countReplicas(pending.lost) + pending.patches.length + revivals.length
-  return others === 0 && isEmptyTree(root)
+  if (countReplicas(pending.lost) + pending.patches.length + revivals.length > 0) return false
+  // An insertion at the start has its place already. So has initial content, whose items may include edits.
+  const mayHideEdits = itemTypeOf(type) !== undefined && !isEmptyTree(root)
+  return !mayHideEdits && everyReplica(writerLogs, ({ deletes }) => deletes.last === null)
 }
 
 /** Returns true if two states of a set or map of plain values have the same entries under the keys of a delta. */
