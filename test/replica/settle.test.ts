@@ -348,6 +348,9 @@ describe('a custom type', () => {
       readValue: reader => reader.value() as string,
     })
     expect(settle(type, [log => log('a'), [log => log()], log => log('b'), log => log('c')]).shown).toEqual([...'abc'])
+    // The last clear sees only a rejected copy of one entry.
+    const [a, b, clear] = ['a', 'b', undefined].map(word => (log: Edit<typeof type>) => log(word))
+    expect(settle(type, [a!, a!, b!, [clear!], [a!], clear!]).shown).toEqual([...'ab'])
   })
 
   test('that declares a register replaces what a rejected clear had removed', () => {

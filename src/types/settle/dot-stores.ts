@@ -20,7 +20,18 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
     return joinDeltas(type, delta, removeLive(returned.filter(({ id }) => delta.some(entry => entry.id === id))))
   if (!replacesAll(type, delta, was, now)) return delta
   const replacing = joinDeltas(type, delta, removeLive(returned))
-  return type.isRegister || !accumulates(type, delta, replacing, was, now, own) ? replacing : delta
+  if (type.isRegister || !accumulates(type, delta, replacing, was, now, own)) return replacing
+  return joinDeltas(type, delta, removeLive(originalsOf(onlyIn(was, now), returned)))
+}
+
+/** Returns one entry with the value of each copy. A rejected undo restores copies, and removing those means the originals. */
+function originalsOf(copies: Store, entries: Store): Store {
+  const left = [...copies]
+  return entries.filter(({ value }) => {
+    const at = left.findIndex(copy => looksSame(copy.value, value))
+    if (at >= 0) left.splice(at, 1)
+    return at >= 0
+  })
 }
 
 /**
