@@ -33,6 +33,7 @@ import type { Entry } from './entry'
 import { limitError } from './incoming'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Judging } from './settings'
+import { needsLost } from './settle-step'
 
 type Version = Replica<AnyCrdt>
 
@@ -75,7 +76,7 @@ export function missingCause(
     return !contextsDisjoint(subtractContexts(writer.ahead(), ledger.voids), missing)
   })
   const data = fields.map(({ name }) => name)
-  return data.length === 0 ? undefined : { reason: 'It depends on a change that the server has lost.', data }
+  return data.length === 0 ? undefined : { reason: needsLost, data }
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */

@@ -47,7 +47,7 @@ import { fillEntries } from './repair'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
-import { advanced, needsVoid, type Pass, rebased, startPass } from './settle-step'
+import { advanced, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
 import { publishVoids } from './source'
 import type { Checked, Parked, Waiting } from './state'
 
@@ -175,7 +175,7 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
   const { replica } = context[of].sync
   const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
   const made: Decisions = {
-    pass: startPass(replica, ledger.voids, entries, hasUndo),
+    pass: withLoss(type, startPass(replica, ledger.voids, entries, hasUndo), ledger),
     ready: [],
     replica,
     parked: [],

@@ -12,13 +12,15 @@ import {
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { makeDelta } from '../../replica/replica'
-import { authorOf, blankDelta, rebaseDelta } from '../../replica/settle'
+import { emptyDelta, makeDelta } from '../../replica/replica'
+import { authorOf, blankDelta, rebaseDelta, removesMissing } from '../../replica/settle'
 import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
+import { fieldsAcross } from '../sync/leaf-fields'
 import { startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, type Entry } from './entry'
+import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends Versions {
   readonly now: Version
@@ -33,6 +35,8 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends V
   readonly hasUndo: boolean
   /** With `hasUndo`, the last writes to plain registers from the first void on. */
   readonly lastWrites?: unknown
+  /** Only if the versions have missing dots: their ledger, and the join of the void changes as they were made. */
+  readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
 
 /** @param hasUndo by default true if an undo history may have some of the entries. */
@@ -46,9 +50,22 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   return { was: base, now: base, trail: undefined, hasSeveralWriters, voids, irreversible: emptyContext(), hasUndo }
 }
 
+/** Tells a pass which dots its versions lack. */
+export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger): P {
+  return hasDots(missingAnywhere(ledger)) ? { ...pass, loss: { ledger, rejected: emptyDelta(type) } } : pass
+}
+
+function needsMissing(type: AnyCrdt, { loss, now }: Pass, { delta }: Entry): boolean {
+  if (loss === undefined) return false
+  return fieldsAcross(type, delta.state, loss.rejected.state, now.state).some(({ name, type: field, parts }) =>
+    removesMissing(field, parts[0], parts.slice(1), missingIn(loss.ledger, name)),
+  )
+}
+
 const undoesVoid = 'It reverts a change that was rejected.'
 const restoresVoid = 'It restores what a rejected change had written.'
 export const needsVoid = 'It depends on a change that was rejected.'
+export const needsLost = 'It depends on a change that the server has lost.'
 
 const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions =>
   pass.trail === undefined ? pass : versionsFor(type, pass.trail, pass, entry)
@@ -59,6 +76,7 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
   if (entry.isVetoed) return needsVoid
+  if (needsMissing(type, pass, entry)) return needsLost
   const { was, now } = authorsVersions(type, pass, entry)
   const delta = rebaseDelta(type, entry.delta, was, now, { voids })
   if (delta === undefined) return needsVoid
@@ -101,7 +119,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   settled: Entry | undefined,
   next = settled === undefined ? pass.now : (merge(type, pass.now, settled.delta) as Version),
 ): Pass<Version> {
-  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo, lastWrites = type.bottom } = pass
+  const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo, loss, lastWrites = type.bottom } = pass
   const isSame = was === now && (made === settled || made.isVoid)
   const after = isSame
     ? next
@@ -128,6 +146,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
+    loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, made.delta) } : loss,
     lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, made.delta.state) : undefined,
   }
 }

@@ -46,7 +46,7 @@ import type { BodyOf, Reason } from './messages'
 import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, rebasedOrVetoed, startPass } from './settle-step'
+import { advanced, blanked, isIn, rebasedOrVetoed, startPass, withLoss } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -76,7 +76,7 @@ export function settleOutbox(
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
-  let pass = startPass(start, ledger.voids, open)
+  let pass = withLoss(type, startPass(start, ledger.voids, open), baseLedger)
   let outbox = emptyOutbox(endOf(before))
   let rejected = emptyDelta(type)
   // A connected authority has decided about a whole submit, and confirms it next.

@@ -2,12 +2,12 @@
  * Rebases dot stores. A write that replaces a value also replaces the values that rejected changes had removed.
  */
 
-import { emptyContext } from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext, hasSeen } from '../../core/clock/causal-context'
 import { compareDots, type Dot } from '../../core/clock/dot'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
-import { joinDeltas } from './structure'
+import { isDotStore, joinDeltas, mapParts } from './structure'
 
 type Store = DotFun<unknown>
 
@@ -49,6 +49,27 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
   if (!delta.every(isLive)) return false
   const after = (change: Store): unknown => type.view(type.join(now, change, emptyContext(), emptyContext(), null))
   return !looksSame(after(delta), after(replacing)) && !looksSame(after(delta), type.view(now))
+}
+
+/**
+ * Returns true if a delta only removes from a store in which rejected changes had replaced a `missing` entry. A rebase cannot pass
+ * the removal on to that entry, so a repair would revive it.
+ */
+export function removesMissing(
+  type: AnyCrdt,
+  delta: unknown,
+  [rejected, now]: readonly unknown[],
+  missing: CausalContext,
+): boolean {
+  if (rejected === type.bottom || delta === type.bottom) return false
+  if (isDotStore(type)) {
+    const replaced = without(rejected as Store, now as Store).filter(entry => !isLive(entry))
+    return !(delta as Store).some(isLive) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
+  }
+  const kept = mapParts(type, delta, [rejected, now], (child, part, others) =>
+    removesMissing(child, part, others, missing) ? undefined : part,
+  )
+  return kept === undefined
 }
 
 /**
