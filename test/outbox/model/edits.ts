@@ -1,7 +1,7 @@
 // Makes the changes of a schedule. The effect of a change is the difference in its author's tokens, so no type is
 // implemented twice.
 
-import type { Receipt } from 'meldkit/store'
+import { pendingChanges, type Receipt } from 'meldkit/store'
 import { randomBits } from '../../../src/lab/simulate/keyed-random'
 import { type Cluster, handleOf, type Running } from './cluster'
 import { type Change, changeText, type Effect, type History, keyOf } from './history'
@@ -62,6 +62,8 @@ export class Editor {
     const effects = edits.map(({ field, notes }, at) => effectOf(field, before[at]!, countsIn(running, field), notes))
     const isUsed = ({ adds, removes, touches }: Effect) => adds.length + removes.length + touches.length > 0
     const change = this.record(running, receipt, first.field.of, effects.filter(isUsed), undefined)
+    const written = () => pendingChanges(store).find(({ operation }) => operation === change.operation)?.fields
+    change.silentFields = effects.flatMap(each => (!isUsed(each) && written()?.includes(each.field) ? each.field : []))
     edits.forEach(({ field, edit, notes }, at) => {
       if (isUsed(effects[at]!)) this.history.count(`${field.kind} ${edit}`)
       for (const token of notes.created) this.history.creators.set(keyOf(field.name, token), change)

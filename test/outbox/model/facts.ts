@@ -43,8 +43,11 @@ export class Facts {
   }
 
   /** An undo may also write to fields where it changes no value. */
-  private fieldsOf({ effects, reverts = [] }: Change): string[] {
-    return [...effects, ...reverts.flatMap(change => change.effects)].map(({ field }) => field)
+  private fieldsOf(change: Change): string[] {
+    return [change, ...(change.reverts ?? [])].flatMap(({ effects, silentFields = [] }) => [
+      ...effects.map(({ field }) => field),
+      ...silentFields,
+    ])
   }
 
   /** A list does not cover a field that the server may lack. */

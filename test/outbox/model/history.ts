@@ -49,6 +49,8 @@ export interface Change {
   /** For an undo or redo: the changes that it may revert. */
   readonly reverts: readonly Change[] | undefined
   readonly effects: readonly Effect[]
+  /** The fields that it writes without changing a token, as a reset of a counter at 0 does. */
+  silentFields?: readonly string[]
   /** True once a receipt has said that the server lost it. */
   isReportedLost?: boolean
   /** True once a receipt has said that the server refused it without a verdict. */
