@@ -296,9 +296,9 @@ describe('a rejected change of another tab, which the author had not seen,', () 
   )
 })
 
-test(
-  'a client restores the other fields after the server has lost a change and then rejected it',
-  story(true, async w => {
+test.each([false, true])(
+  'a client restores the other fields after the server has lost a change and then rejected it, also after a restart: %s',
+  story(true, async (w, restarts: boolean) => {
     let isReader = false
     const authorize = (_: unknown, { name }: { name: string }) => ({
       write: name === 'bob' && isReader ? ['score'] : true,
@@ -317,9 +317,14 @@ test(
     line.cut()
     w.crash(killed)
     isReader = true
-    const server = await w.serve(schema, { authorize })
+    const options = { disk: w.disk(), authorize }
+    let server = await w.serve(schema, options)
     bobsLine.heal()
     expect(await w.reached(receipt)).toBe('failed')
+    if (restarts) {
+      w.crash(server)
+      server = await w.serve(schema, options)
+    }
     line.heal()
     await w.pass(10_000)
     expect([[...server.tags.value], server.total.value]).toEqual([['kept'], 0])

@@ -117,10 +117,13 @@ export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): v
 }
 
 export function setClass(context: StepContext, of: DataClass, parts?: Partial<ClassOutbox>): void {
-  const { ledger, unsavedVoids, servers, reasons, repaired, irreversible, follower, disk } = context.outbox[of]
+  const { ledger, unsavedVoids, servers, reasons, voided, repaired, irreversible, follower, disk } = context.outbox[of]
   setOutbox(context)
   const copy: Mutable<OutboxState> = context.outbox
-  copy[of] = Object.assign({ ledger, unsavedVoids, servers, reasons, repaired, irreversible, follower, disk }, parts)
+  copy[of] = Object.assign(
+    { ledger, unsavedVoids, servers, reasons, voided, repaired, irreversible, follower, disk },
+    parts,
+  )
 }
 
 export function addIrreversible(context: StepContext, of: DataClass, dots: CausalContext): void {
@@ -203,7 +206,7 @@ export function markDirty(context: StepContext, { of, groupMs, isVolatile }: Cla
   }
 }
 
-const reasonsMax = 1000
+export const reasonsMax = 1000
 
 /** Remembers the latest reasons for rejections. */
 export function keepReasons(context: StepContext, of: DataClass, reasons: readonly Reason[]): void {

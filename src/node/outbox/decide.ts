@@ -34,7 +34,7 @@ import type { MessageOf } from '../sync/sync-message'
 import { rewriteName } from './agreement'
 import { isCostly } from './author-versions'
 import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
-import { addVoids, contactOf, keepReasons, post, setClass, setLink } from './context'
+import { addVoids, contactOf, keepReasons, post, reasonsMax, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
 import { limitsFor, refuseForged, submittedEntries } from './incoming'
@@ -161,6 +161,7 @@ interface Decisions {
   /** The changes from the first void on that is not saved yet. */
   readonly parked: Checked[]
   readonly reasons: Reason[]
+  readonly voided: Reason[]
   /** The dots that were decided earlier. */
   known: CausalContext
   hasLowered: boolean
@@ -180,6 +181,7 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
     replica,
     parked: [],
     reasons: [],
+    voided: [],
     known: emptyContext(),
     hasLowered: false,
     isExclusive: isHeld || !hasEqualServers(context, settings),
@@ -298,13 +300,26 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const blank = { delta, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
-  const written = entry.isVoid || entry.isVetoed ? undefined : namesHeld(type, entry.delta.state)
-  if (!isKnown) made.reasons.push({ dots, reason, data, sender: from, ...(written && { written }) })
+  if (!isKnown) made.reasons.push({ dots, reason, data, sender: from })
+  if (!isKnown && !entry.isVoid && !entry.isVetoed) noteFields(made.voided, dots, namesHeld(type, entry.delta.state))
   addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, unsavedVoids)))
   return undefined
 }
 
-function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }: Decisions): void {
+/** A sender can invent field names, and these are saved. */
+const namesLengthMax = 1000
+
+/** Notes the fields of a void, so that a follower that knows it as accepted can restore the others. Adjacent voids share a note. */
+function noteFields(voided: Reason[], dots: CausalContext, data: readonly string[]): void {
+  const names = JSON.stringify(data)
+  if (names.length > namesLengthMax) return
+  const last = voided.at(-1)
+  const both = last && JSON.stringify(last.data) === names ? joinContexts(last.dots, dots) : undefined
+  if (both?.values.flat().length === 2) voided.splice(-1, 1, { dots: both, reason: '', data })
+  else voided.push({ dots, reason: '', data })
+}
+
+function commit(judging: Judging, { ready, replica, reasons, voided, known, hasLowered }: Decisions): void {
   const { context, settings, from, of } = judging
   const { isVolatile } = settings[of]
   const { fromMs, toMs } = timeSpan(context.clock, context.moment)
@@ -314,6 +329,7 @@ function commit(judging: Judging, { ready, replica, reasons, known, hasLowered }
     const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
     addVoids(context, settings[of], voids)
     keepReasons(context, of, reasons)
+    setClass(context, of, { voided: [...(context.outbox[of].voided ?? []), ...voided].slice(-reasonsMax) })
     if (isVolatile) publishVoids(context, of, voids)
     else setClass(context, of, { unsavedVoids: joinContexts(context.outbox[of].unsavedVoids, voids) })
     note(context, 'change voided')

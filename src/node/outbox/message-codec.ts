@@ -29,7 +29,7 @@ const lacks: Format<FieldSet> = {
   read: from => fieldSet(texts.read(from), readFlag(from)),
 }
 
-const reason = /* @__PURE__ */ recordOf<Omit<Reason, 'sender' | 'written'>>({ dots, reason: text, data: texts })
+const reason = /* @__PURE__ */ recordOf<Omit<Reason, 'sender'>>({ dots, reason: text, data: texts })
 export const reasons: Format<readonly Reason[]> = /* @__PURE__ */ listOf(reason)
 
 const claims = /* @__PURE__ */ byClass(/* @__PURE__ */ recordOf<Claim>({ seen: dots, ledger, lacks }))

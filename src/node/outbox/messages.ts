@@ -73,8 +73,6 @@ export interface Reason {
   readonly data: readonly string[]
   /** The peer that submitted them. Only its authority knows this. */
   readonly sender?: string
-  /** All fields that they wrote, if the authority has seen them whole. Only it knows this. */
-  readonly written?: readonly string[]
 }
 
 /** The answer to `follow` for one class. `seen` is only sent with `repair`. */

@@ -41,22 +41,24 @@ const outboxMark = 0x6f757431
 /** A follower's provisional entries follow, or an authority's holds. */
 const hasMoreFlag = 4
 const isEdgeFlag = 8
+const hasVoidedFlag = 16
 
-/** A follower's receipts keep this many reasons across a restart. */
+/** This many reasons of a follower, or voids of an authority, keep their details across a restart. */
 const storedReasons = 100
 
 export const ledgerKey = (of: DataClass): string => `${of}/ledger`
 const outboxKey = (of: DataClass, number: number | ''): string => `${of}/outbox/${number}`
 
 export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Array {
-  const { ledger, repaired, irreversible, follower, servers } = outbox[of]
+  const { ledger, voided, repaired, irreversible, follower, servers } = outbox[of]
   const more = follower?.provisional ?? servers.holds
   return checked(ledgerMark, to => {
     writeLedger(to.head, ledger)
     writeContext(to.head, repaired)
     const kind = follower === undefined ? 0 : (hasDots(irreversible) ? 2 : 1) | (outbox.isEdge ? isEdgeFlag : 0)
-    to.head.uint(kind | (hasDots(more) ? hasMoreFlag : 0))
+    to.head.uint(kind | (hasDots(more) ? hasMoreFlag : 0) | (voided ? hasVoidedFlag : 0))
     if (hasDots(more)) writeContext(to.head, more)
+    if (voided) reasons.write(to, voided.slice(-storedReasons))
     if (follower === undefined) return
     if (hasDots(irreversible)) writeContext(to.head, irreversible)
     to.head.uint(contactLevels.indexOf(outbox.contacted))
@@ -186,6 +188,7 @@ function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader)
   setClass(context, of, { ledger: readLedger(head), repaired: readContext(head) })
   const kind = head.uint()
   const more = kind & hasMoreFlag ? readContext(head) : emptyContext()
+  if (kind & hasVoidedFlag) setClass(context, of, { voided: reasons.read(from) })
   if ((kind & 3) === 0) {
     setServers(context, of, { holds: more })
     setClass(context, of, { disk: { ...context.outbox[of].disk, holds: more } })

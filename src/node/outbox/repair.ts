@@ -202,12 +202,10 @@ function disputedFields(
   offer: Offer,
 ): readonly string[] | undefined {
   const dots = commonDots(subtractContexts(ledger.voids, offer.ledger.voids), offer.delta.seen)
-  const known = context.outbox[of].reasons.filter(reason => reason.written && !contextsDisjoint(reason.dots, dots))
+  const known = (context.outbox[of].voided ?? []).filter(each => !contextsDisjoint(each.dots, dots))
   const voids = known.reduce((all, reason) => joinContexts(all, reason.dots), offer.ledger.voids)
   const theirs = { seen: offer.delta.seen, ledger: { ...offer.ledger, voids } }
-  return haveSameVerdicts(theirs, { seen: replica.seen, ledger })
-    ? known.flatMap(({ written = [] }) => written)
-    : undefined
+  return haveSameVerdicts(theirs, { seen: replica.seen, ledger }) ? known.flatMap(({ data }) => data) : undefined
 }
 
 /** Returns the dots that stay missing in the fields that the sender may no longer read. Its ledger will not show them. */

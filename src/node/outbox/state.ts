@@ -76,6 +76,8 @@ export interface ClassOutbox {
   readonly servers: AmongServers
   /** Why the latest changes were rejected. */
   readonly reasons: readonly Reason[]
+  /** An authority's latest voids, with all the fields that they had written as `data`. */
+  readonly voided?: readonly Reason[] | undefined
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
   readonly repaired: CausalContext
   /** A follower's changes that no undo may revert: they have a veto or will become void, or their undo would bring back a void change. */
