@@ -22,6 +22,7 @@ import { merge } from './verbs'
 
 export { removesMissing } from '../types/settle/dot-stores'
 export { hasSameKeys } from '../types/settle/harmless-undo'
+export { hasTotals } from '../types/settle/rebase'
 export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 
 /**

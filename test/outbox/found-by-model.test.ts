@@ -591,3 +591,68 @@ test(
     expect([[...server.tags.value], [...ann.tags.value]]).toEqual([['lost'], ['lost']])
   }),
 )
+
+describe('a change that the server accepts and loses, and then rejects when a copy of the storage sends it', () => {
+  /** The copy has the first `copied` changes. Returns the server's values, and the outcome of the last change. */
+  async function disputed(w: Story, copied: number, edits: readonly ((all: AnyEdit) => unknown)[]) {
+    const [serverDisk, disk, line] = [w.disk(), w.disk(), w.at.line()]
+    const crashing = await w.serve(schema, { disk: serverDisk })
+    const ann = await w.open(schema, { disk, peers: [line] })
+    await w.reached(
+      ann.tags.change(tags => tags.add('old')),
+      'all',
+    )
+    line.cut()
+    const make = (edit: (all: AnyEdit) => unknown) => ann.transaction(of, all => void edit(all))
+    edits.slice(0, copied).forEach(make)
+    await w.pass(1000)
+    const copy = disk.copy()
+    serverDisk.delayMs = 60_000
+    line.heal()
+    expect(await w.until(() => ann.status().server.pending === 0)).toBe(true)
+    line.cut()
+    const last = edits.slice(copied).map(make).at(-1)!
+    w.crash(crashing)
+    serverDisk.delayMs = 2
+    const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No' })
+    const server = await w.serve(schema, { disk: serverDisk, rules })
+    const other = await w.open(schema, { disk: copy, peers: [w.at.line()] })
+    await w.pass(2000)
+    await w.close(other)
+    line.heal()
+    const outcome = await w.reached(last)
+    await w.pass(2000)
+    expect(ann.value).toEqual(server.value)
+    return [outcome, server.total.value, server.note.value, [...server.tags.value]]
+  }
+  const bad = ({ tags, total, note }: AnyEdit) => [
+    tags.add('bad'),
+    tags.add('old'),
+    total.increment(1),
+    note.insert(0, 'bad'),
+  ]
+  const type = ({ note }: AnyEdit) => note.insert(3, 'x')
+
+  test(
+    'leaves nothing in the changes after it',
+    story(true, async w => {
+      const later = (all: AnyEdit) => [all.total.increment(10), type(all), all.tags.delete('old')]
+      expect(await disputed(w, 1, [bad, later])).toEqual(['ok', 10, 'x', []])
+    }),
+  )
+
+  test(
+    'takes a later count with it if the copy has had one accepted in between',
+    story(true, async w => {
+      const count = ({ total }: AnyEdit) => total.increment(10)
+      expect(await disputed(w, 2, [bad, count, count])).toEqual(['failed', 10, '', ['old']])
+    }),
+  )
+
+  test(
+    'keeps later typing in that case too',
+    story(true, async w => {
+      expect(await disputed(w, 2, [bad, type, type])).toEqual(['ok', 0, 'xx', ['old']])
+    }),
+  )
+})

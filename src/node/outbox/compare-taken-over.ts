@@ -19,7 +19,7 @@ import { claimOf } from './follow'
 import { hasDots } from './ledger'
 import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
-import { settleOutbox } from './settle'
+import { baseAfterReset, settleOutbox } from './settle'
 
 /** Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged. */
 export function compareTakenOver(
@@ -50,7 +50,7 @@ export function compareTakenOver(
   const settled = (outbox: Outbox, base: Base): Outbox => {
     if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) return outbox
     setFollower(context, of, { outbox })
-    settleOutbox(context, settings, of, base)
+    settleOutbox(context, settings, of, baseAfterReset(context, settings[of].type, outbox, base, winner))
     return followerOf(context, of).outbox
   }
   const second = settled(theirs.outbox, memory)

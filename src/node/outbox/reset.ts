@@ -35,7 +35,7 @@ import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
 import { rebuildShown } from './pending'
 import type { OutboxSettings } from './settings'
-import { settleOutbox } from './settle'
+import { baseAfterReset, settleOutbox } from './settle'
 import type { Reset } from './state'
 import { postInOrder } from './submit'
 
@@ -117,7 +117,10 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   })
   setLacks(context, settings, of, lacks)
   if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
-  else settleOutbox(context, settings, of, base)
+  else {
+    const next = { version: replica, ledger, lacks }
+    settleOutbox(context, settings, of, baseAfterReset(context, settings[of].type, outbox, base, next))
+  }
   // Entries that the old state had decided may be due again.
   for (const [name, { hello }] of context.outbox.contacts)
     if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })

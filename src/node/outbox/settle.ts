@@ -6,6 +6,7 @@ import { operationId } from '../../core/base/operation-id'
 import {
   type CausalContext,
   contextLeq,
+  contextsDisjoint,
   emptyContext,
   highestOf,
   joinContexts,
@@ -17,10 +18,10 @@ import { replicaIdParts } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'
-import { authorOf, hasSameKeys } from '../../replica/settle'
+import { authorOf, hasSameKeys, hasTotals } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
-import { type FieldSet, hasField, isEmpty } from '../field-set'
+import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { writerIn } from '../replicated/class-data'
@@ -43,7 +44,7 @@ import {
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
-import { allEntries, emptyOutbox, endOf, withEntry } from './pages'
+import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
 import { advanced, blanked, isIn, rebasedOrVetoed, startPass, withLoss } from './settle-step'
@@ -129,6 +130,24 @@ export function settleOutbox(
     setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
     if (hello?.role === 'follower') post(context, name, { kind: 'resend', of, isSplit: true })
   }
+}
+
+/**
+ * Chooses the version on which to settle an outbox whose confirmed state is replaced. That is the old one, unless it contains an entry
+ * that the authority has lost and then voided: the later entries would keep that content.
+ */
+export function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old: Base, next: Base): Base {
+  const voids = commonDots(subtractContexts(outbox.dots, outbox.voids), next.ledger.voids)
+  if (contextsDisjoint(voids, old.version.seen)) return old
+  const entries = allEntries(type, outbox, schemasOf(context))
+  const version = withoutDots(next.version, voids)
+  // A total that was accepted in its rebased form hides the amount of the void before it, so no later total can be corrected.
+  const covered = entries
+    .slice(entries.findIndex(entry => isIn(voids, entry)))
+    .filter(({ delta, isVoid }) => !isVoid && isDecided(type, version.seen, next.ledger, delta))
+    .flatMap(({ delta }) => fieldsAcross(type, delta.state))
+    .flatMap(field => (hasTotals(field.type, field.parts[0]) ? field.name : []))
+  return { ...old, version, ledger: next.ledger, lacks: unite(next.lacks, fieldSet(covered)) }
 }
 
 /**

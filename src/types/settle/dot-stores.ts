@@ -7,7 +7,7 @@ import { compareDots, type Dot } from '../../core/clock/dot'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
-import { isDotStore, joinDeltas, mapParts } from './structure'
+import { isDotStore, joinDeltas, somePart } from './structure'
 
 type Store = DotFun<unknown>
 
@@ -66,10 +66,7 @@ export function removesMissing(
     const replaced = without(rejected as Store, now as Store).filter(entry => !isLive(entry))
     return !(delta as Store).some(isLive) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
   }
-  const kept = mapParts(type, delta, [rejected, now], (child, part, others) =>
-    removesMissing(child, part, others, missing) ? undefined : part,
-  )
-  return kept === undefined
+  return somePart(type, delta, [rejected, now], (child, part, others) => removesMissing(child, part, others, missing))
 }
 
 /**

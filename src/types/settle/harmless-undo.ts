@@ -11,7 +11,7 @@ import { isEmptyTree } from '../sequences/span-tree'
 import type { SequenceState } from '../sequences/state'
 import { isStruct } from '../shape'
 import { isRow } from './rows'
-import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, mapParts } from './structure'
+import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
 
 /**
  * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo restores nothing.
@@ -19,12 +19,8 @@ import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, mapParts } from 
  * The marks of a row do not qualify, because adding one can delete the row.
  */
 export function onlyAdds(type: AnyCrdt, delta: unknown, was: unknown, now: unknown): boolean {
-  if (cellOf(type) || isStruct(type) || (isRow(type) && (delta as Row)[0] === type.bottom[0])) {
-    const kept = mapParts(type, delta, [was, now], (child, part, [old, next]) =>
-      onlyAdds(child, part, old, next) ? part : undefined,
-    )
-    return kept !== undefined
-  }
+  if (cellOf(type) || isStruct(type) || (isRow(type) && (delta as Row)[0] === type.bottom[0]))
+    return !somePart(type, delta, [was, now], (child, part, [old, next]) => !onlyAdds(child, part, old, next))
   if (isDotStore(type)) return was === now && (delta as DotFun<unknown>).every(isLive)
   if (isCounter(type, delta)) return everyReplica(delta as CounterState, ({ baseAt }) => baseAt === 0)
   if (!isSequence(type)) return false
@@ -39,5 +35,5 @@ export function onlyAdds(type: AnyCrdt, delta: unknown, was: unknown, now: unkno
 export function hasSameKeys(type: AnyCrdt, delta: unknown, a: unknown, b: unknown): boolean {
   const cell = cellOf(type)
   if (cell === undefined || !isDotStore(cell)) return false
-  return mapParts(type, delta, [a, b], (_, part, [ours, theirs]) => (ours === theirs ? part : undefined)) !== undefined
+  return !somePart(type, delta, [a, b], (_, __, [ours, theirs]) => ours !== theirs)
 }

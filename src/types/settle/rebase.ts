@@ -8,11 +8,12 @@
 import { isOdd, lengths } from '../causal-length-set'
 import type { AnyCrdt, State } from '../contract'
 import type { RebaseOf } from '../rejectable'
+import type { SequenceState } from '../sequences/state'
 import { isBounded, rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutVoid } from './dot-stores'
 import { isMovableList, isRow, rebaseMovableList, rebaseRow } from './rows'
 import { rebaseSequence } from './sequences'
-import { hasParts, isCounter, isDotStore, isSequence, mapParts, type Rebasing } from './structure'
+import { hasParts, isCounter, isDotStore, isSequence, itemTypeOf, mapParts, type Rebasing, somePart } from './structure'
 import { isTree, rebaseTree } from './trees'
 
 /** Returns the function that rebases the parts of one change. With `isForced` it never fails. */
@@ -51,6 +52,15 @@ export function rebasing(
     return byParts(type, delta, was, now)
   }
   return rebase
+}
+
+/** Returns true if a delta may have running totals, which include the earlier changes of its author. */
+export function hasTotals(type: AnyCrdt, delta: unknown): boolean {
+  if (delta === type.bottom || isDotStore(type)) return false
+  if (type.rebase || type === lengths || isCounter(type, delta) || isBounded(type, delta)) return true
+  if (!isSequence(type)) return somePart(type, delta, [], hasTotals)
+  const [item, { pending, revivals }] = [itemTypeOf(type), delta as SequenceState]
+  return item !== undefined && (revivals.length > 0 || pending.patches.some(patch => hasTotals(item, patch.delta)))
 }
 
 /** Returns the next causal length that adds or deletes as `length` does, or 0 if that changes nothing. */

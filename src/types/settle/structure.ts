@@ -91,6 +91,18 @@ export function mapParts(type: AnyCrdt, state: unknown, others: readonly unknown
   return cell ? mapCells(cell, state as AnyChamp, others as readonly AnyChamp[], change) : state
 }
 
+/** Returns true if a test holds for one of the parts that `mapParts` visits. */
+export function somePart(
+  type: AnyCrdt,
+  state: unknown,
+  others: readonly unknown[],
+  test: (type: AnyCrdt, part: unknown, others: readonly unknown[]) => boolean,
+): boolean {
+  return (
+    mapParts(type, state, others, (child, part, rest) => (test(child, part, rest) ? undefined : part)) === undefined
+  )
+}
+
 /** Returns true if `mapParts` can walk through a type. */
 export function hasParts(type: AnyCrdt): boolean {
   return partsOf(type) !== undefined || cellOf(type) !== undefined

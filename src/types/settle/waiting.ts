@@ -7,7 +7,7 @@ import type { AnyCrdt } from '../contract'
 import { heldAt, type ListState } from '../sequences/list/list-edit'
 import type { SequenceState } from '../sequences/state'
 import { dotsOfPieces } from '../sequences/tombstones'
-import { cellOf, isDotStore, isSequence, itemTypeOf, mapParts } from './structure'
+import { cellOf, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
 
 /** Returns true if an insertion of a delta still waits in the state that has merged it. */
 export function staysWaiting(type: AnyCrdt, delta: unknown, merged: unknown): boolean {
@@ -46,11 +46,7 @@ function someSequence(
   // A set or map of plain values may be long, and has no sequences.
   if (isDotStore(cellOf(type) ?? type)) return false
   if (!isSequence(type))
-    return (
-      mapParts(type, delta, [state], (child, part, [held]) =>
-        someSequence(child, part, held, test) ? undefined : part,
-      ) === undefined
-    )
+    return somePart(type, delta, [state], (child, part, [held]) => someSequence(child, part, held, test))
   const item = itemTypeOf(type)
   return (
     test(delta as SequenceState, state as SequenceState) ||
