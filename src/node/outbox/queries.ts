@@ -79,14 +79,15 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   const has = (dots: CausalContext): boolean => hasSeen(dots, id, counter)
   const isVoid = has(ledger.voids) && !has(unsavedVoids)
   const isShown = has(shownOf(state, of).seen)
-  const reason = isVoid || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
+  const isDoubtful = follower && has(follower.doubtful)
+  const reason = isVoid || isDoubtful || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
   if (isVoid) return { kind: 'rejected', reason: reason ?? 'The server rejected the change.' }
   // A dropped change has no void, so another store that holds it can still get it accepted.
   if (reason !== undefined)
     return { kind: 'dropped', reason: `The server refused the change, but keeps no record of that. ${reason}` }
   // Only the entry of a change shows whether it wrote to a field that lacks its dots.
   const isMissing = has(missingAnywhere(ledger))
-  if (follower ? has(follower.doubtful) || (isMissing && !has(follower.outbox.dots)) : isMissing)
+  if (isDoubtful || (isMissing && !(follower && has(follower.outbox.dots))))
     return { kind: 'doubtful', reason: 'The server has lost the change, and may not have all of it back.' }
   if (follower === undefined) return undefined
   if (has(follower.outbox.voids)) return { kind: 'pending' }
