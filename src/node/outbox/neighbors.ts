@@ -40,7 +40,7 @@ import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
 import { limitError, limitsFor, refuseForged, submittedEntries } from './incoming'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
-import type { Repair, Submit } from './messages'
+import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
@@ -61,7 +61,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     setLink(context, from, of, { isBlocked: true, needs: version, needsWhole })
     return
   }
-  const { ledger, reasons, irreversible } = context.outbox[of]
+  const { ledger, irreversible } = context.outbox[of]
   const before = followerOf(context, of)
   let { shown, outbox } = before
   let [received, provisional] = [emptyContext(), emptyContext()]
@@ -84,11 +84,10 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
       break
     }
     const isKnown = isHeld || isDecided(type, confirmed.seen, ledger, entry.delta)
-    isBlocked = !isKnown && !contextsDisjoint(dots, before.doubtful)
-    if (isBlocked) {
-      const { reason = 'The server refused the change.', data = [] } =
-        reasons.findLast(each => contextLeq(dots, each.dots)) ?? {}
-      post(context, from, { kind: 'drop', of, reason: { dots, reason, data } })
+    const reason = isKnown ? undefined : whyDropped(context, of, dots)
+    if (reason !== undefined) {
+      isBlocked = true
+      post(context, from, { kind: 'drop', of, reason })
       if (isFromEdge) needs = dots
       break
     }
@@ -123,6 +122,19 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     context.outbox[of].irreversible !== irreversible || outbox.voids !== before.outbox.voids,
   )
   if (!context.outbox.decides) addProvisional(context, settings, of, provisional)
+}
+
+/**
+ * Returns why the server has refused an entry without a verdict. Dots are also doubtful if it has merely lost them. Their entry
+ * must reach it again, because a drop would end the writer and its later changes.
+ */
+function whyDropped(context: StepContext, of: DataClass, dots: CausalContext): Reason | undefined {
+  if (contextsDisjoint(dots, followerOf(context, of).doubtful)) return undefined
+  const { ledger, reasons } = context.outbox[of]
+  const known = reasons.findLast(each => contextLeq(dots, each.dots))
+  const isRefused = known !== undefined && contextsDisjoint(dots, ledger.voids)
+  if (!isRefused && !contextLeq(dots, confirmedOf(context, of).seen)) return undefined
+  return { dots, reason: known?.reason ?? 'The server refused the change.', data: known?.data ?? [] }
 }
 
 /** Returns true if confirmed state has what a neighbor's entries build on. The server would void those that edit missing content. */
