@@ -103,10 +103,22 @@ export class Facts {
     return [...needed, ...repeated, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
   }
 
-  /** Returns true if an undo may have reverted the change while the removal of another store was hiding the token. */
+  /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */
   mayBeUndoneUnseen(change: Change, field: string, token: string): boolean {
+    const slotOf = ({ effects }: Change) =>
+      effects.find(effect => effect.field === field && effect.adds.length > 0)?.slot
+    const rivals =
+      this.traitsOf(field).isLww && slotOf(change) !== undefined
+        ? this.history.changes.filter(other => slotOf(other) === slotOf(change))
+        : []
+    const winners = rivals.filter(({ effects }) =>
+      this.history.undos.some(
+        ({ changes, shown }) =>
+          changes.includes(change) && effects.some(({ adds }) => adds.some(added => shown.get(field)?.get(added))),
+      ),
+    )
     return (
-      this.changesThat('removes', field, token).some(({ life }) => life !== change.life) &&
+      [...this.changesThat('removes', field, token), ...winners].some(({ life }) => life !== change.life) &&
       this.history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
     )
   }
