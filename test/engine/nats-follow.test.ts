@@ -1,62 +1,78 @@
-// A stream of NATS that has lost its end while its servers were away, in which others have written as much again: one that is only played.
+// Follows a mock NATS stream whose server loses data during a disconnection.
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { followStream } from '../../src/adapters/engine/nats-follow'
 import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
 import { streamPlace } from '../../src/adapters/engine/nats-stream'
 
-interface Stored {
-  readonly data: Uint8Array
-  readonly time: Date
-}
-
-test('who follows is told of a gap before anything that has taken the place of a lost message', async () => {
-  const stored = (byte: number): Stored => ({ data: Uint8Array.of(byte), time: new Date(byte * 1000) })
-  let messages = [1, 2, 3].map(stored)
-  const found = async (_: string, { seq }: { readonly seq: number }) => {
-    const message = messages[seq - 1]
-    return message === undefined ? null : { ...message, seq }
+/** Follows a stream of one-byte messages. A test changes `server`, and then calls `server.notify`. */
+function follow(messages: number[]) {
+  const server = { messages, breaks: 0, infoRequests: 0, requestsWhileEmpty: 0, notify() {} }
+  async function getMessage(_: string, { seq }: { readonly seq: number }) {
+    if (server.messages.length === 0) server.requestsWhileEmpty++
+    const byte = server.messages[seq - 1]
+    return byte === undefined ? null : { data: Uint8Array.of(byte), time: new Date(byte * 1000), seq }
   }
-  let looks = 0
-  const info = async () => {
-    looks++
-    return { created: '2026-01-01', state: { first_seq: 1, last_seq: messages.length } }
+  async function info() {
+    server.infoRequests++
+    return { created: '2026-01-01', state: { first_seq: 1, last_seq: server.messages.length } }
   }
-  const client = { manager: { streams: { info, getMessage: found }, direct: { getMessage: found } } }
-  let breaks = 0
-  let wake = () => {}
+  const client = { manager: { streams: { info, getMessage }, direct: { getMessage } } }
   const link = {
     ...{ name: 'x', replicas: 1, bytesMax: 1000 },
     read: async (ask: (client: NatsClient, ms: number) => Promise<unknown>) => ({
       kind: 'ok',
       value: await ask(client as unknown as NatsClient, 1000),
     }),
-    listen(_: string, heard: () => void) {
-      wake = heard
+    listen(_: string, notify: () => void) {
+      server.notify = notify
       return () => {}
     },
     isConnected: () => true,
-    breaks: () => breaks,
+    breaks: () => server.breaks,
     isClosed: () => false,
   } as unknown as NatsLink
-  const told: string[] = []
-  const listener = { message: (bytes: Uint8Array) => void told.push(`${bytes}`), gap: () => void told.push('gap'), connected() {} } // biome-ignore format: one line
+  const events: string[] = []
   const place = streamPlace(link, 's')
-  const end = followStream(link, place, undefined, listener)
-  await expect.poll(() => told).toEqual(['1', '2', '3'])
-  // A break without a loss is none.
-  breaks++
-  messages = [...messages, stored(4)]
-  wake()
-  await expect.poll(() => told).toEqual(['1', '2', '3', '4'])
-  messages = [1, 12, 13, 14, 15].map(stored)
-  breaks++
+  onTestFinished(
+    followStream(link, place, undefined, {
+      message: bytes => void events.push(`${bytes}`),
+      gap: () => void events.push('gap'),
+      connected: () => void events.push('connected'),
+    }),
+  )
+  return { server, events, place }
+}
+
+test('a follower reports a gap before any message that replaced a lost one', async () => {
+  const { server, events, place } = follow([1, 2, 3])
+  await expect.poll(() => events).toEqual(['connected', '1', '2', '3'])
+  // A reconnect without a loss is no gap.
+  server.breaks++
+  server.messages.push(4)
+  server.notify()
+  await expect.poll(() => events).toEqual(['connected', '1', '2', '3', '4'])
+  server.messages = [1, 12, 13, 14, 15]
+  server.breaks++
   await place.made.ensure({ deadlineMs: 1000 })
-  wake()
-  await expect.poll(() => told[4]).toBe('gap')
-  // The stream may be gone as a whole, so the next one who follows makes sure that it is there.
-  looks = 0
+  server.notify()
+  await expect.poll(() => events[5]).toBe('gap')
+  // The whole stream may be gone, so the next follower looks it up again.
+  server.infoRequests = 0
   await place.made.ensure({ deadlineMs: 1000 })
-  expect(looks).toBe(1)
-  end()
+  expect(server.infoRequests).toBe(1)
+})
+
+// Such a stream may still be under construction, and the request then crashes NATS 2.9.10.
+test('a follower requests no message from an empty stream, also after a reconnect', async () => {
+  const { server, events } = follow([])
+  await expect.poll(() => events).toEqual(['connected'])
+  server.messages.push(1)
+  server.notify()
+  await expect.poll(() => events).toEqual(['connected', '1'])
+  server.messages = []
+  server.breaks++
+  server.notify()
+  await expect.poll(() => events).toEqual(['connected', '1', 'gap'])
+  expect(server.requestsWhileEmpty).toBe(0)
 })

@@ -5,8 +5,17 @@
  */
 import { ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayListener } from '../../store/engine-adapter'
-import { type NatsLink, timeLeft } from './nats-link'
-import { isLost, messagesFrom, placeAfter, positionText, type StreamPlace, type StreamPosition } from './nats-stream'
+import { type NatsClient, type NatsLink, timeLeft } from './nats-link'
+import {
+  isLost,
+  isUnused,
+  messagesFrom,
+  type Numbered,
+  placeAfter,
+  positionText,
+  type StreamPlace,
+  type StreamPosition,
+} from './nats-stream'
 import { again } from './polling'
 
 /** How many messages are asked for at once at most, and about how many bytes. */
@@ -59,14 +68,22 @@ export function followStream(
     return ok(at)
   }
 
-  /** Gives the next messages to the listener; false when there are none. */
+  /**
+   * Fetches the messages after `seq`.
+   *
+   * NATS 2.9.10 crashes if it is asked for a message of a stream that it is still creating. A stream with a message is
+   * complete, so this waits for one: at the start, and after a reconnect, when the stream may be a new one.
+   */
+  async function fetchAfter(client: NatsClient, seq: number): Promise<readonly Numbered[]> {
+    const isComplete = seq > 0 && sureSince === link.breaks()
+    return isComplete || !(await isUnused(client, place)) ? messagesFrom(client, place, seq + 1, atOnce) : []
+  }
+
+  /** Passes the next messages to the listener. Returns false if there are none. */
   async function give(): Promise<boolean> {
     const left = timeLeft({ deadlineMs: answerMs })
     const start = await found(left)
-    const next =
-      start.kind === 'ok'
-        ? await link.read(client => messagesFrom(client, place, start.value.seq + 1, atOnce), left())
-        : start
+    const next = start.kind === 'ok' ? await link.read(client => fetchAfter(client, start.value.seq), left()) : start
     if (next.kind === 'ok') tellConnected(true)
     else tellConnected(false, next.reason)
     if (next.kind !== 'ok' || start.kind !== 'ok') {

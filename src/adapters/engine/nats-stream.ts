@@ -74,6 +74,10 @@ export async function isWhole(client: NatsClient, place: StreamPlace): Promise<b
   return found === undefined || found.state.first_seq <= 1
 }
 
+/** Returns true if the stream has never had a message. Rejects if there is no such stream. */
+export const isUnused = async ({ manager }: NatsClient, { stream }: StreamPlace): Promise<boolean> =>
+  (await manager.streams.info(stream)).state.last_seq === 0
+
 /** Whether the stream is not there any more as it was at a position. */
 export async function isLost(client: NatsClient, place: StreamPlace, at: StreamPosition): Promise<boolean> {
   const found = await infoOf(client, place)
