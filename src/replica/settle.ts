@@ -20,8 +20,7 @@ import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 import { merge } from './verbs'
 
-export { removesMissing } from '../types/settle/dot-stores'
-export { hasSameKeys } from '../types/settle/harmless-undo'
+export { rebasesAlone, removesMissing } from '../types/settle/dot-stores'
 export { hasTotals } from '../types/settle/rebase'
 export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 

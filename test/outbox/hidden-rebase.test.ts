@@ -1,20 +1,32 @@
 // A store cannot rebase a change in a field that it may no longer read. It asks for a void only where a rebase could matter.
 
-import { addWinsSet, change, openStruct, pnCounter, replica } from 'meldkit'
+import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica } from 'meldkit'
 import { expect, test } from 'vitest'
 import { fieldSet } from '../../src/node/field-set'
 import { needsHidden } from '../../src/node/outbox/settle'
 import type { AnyEdit } from './stories'
 
-const type = openStruct({ tags: addWinsSet<string>(), total: pnCounter(), visits: pnCounter() })
-const [confirmed] = change(type, replica(type, 'ann'), all => all.tags.add('old'))
-const hidden = fieldSet(['tags', 'total'])
+const type = openStruct({
+  tags: addWinsSet<string>(),
+  total: pnCounter(),
+  visits: pnCounter(),
+  title: mvRegister<string>(),
+  owner: mvRegister<string>(),
+})
+const [confirmed] = change(type, replica(type, 'ann'), all => {
+  all.tags.add('old')
+  all.owner.set('old')
+})
+const hidden = fieldSet(['tags', 'total', 'title', 'owner'])
 
 type Recipe = (all: AnyEdit) => void
 
 test.each<[string, Recipe, Recipe, boolean]>([
   ['another element', all => all.tags.add('a'), all => all.tags.add('b'), false],
-  ['the same element', all => all.tags.add('a'), all => all.tags.delete('a'), true],
+  ['the element that it had added', all => all.tags.add('a'), all => all.tags.delete('a'), false],
+  ['an element that it had added again', all => all.tags.add('old'), all => all.tags.delete('old'), true],
+  ['a register that it had written first', all => all.title.set('a'), all => all.title.set('b'), false],
+  ['a register that it had overwritten', all => all.owner.set('a'), all => all.owner.set('b'), true],
   ['an element that it had removed', all => all.tags.clear(), all => all.tags.add('old'), true],
   ['the same counter', all => all.total.increment(), all => all.total.increment(), true],
   ['another hidden field', all => all.tags.add('a'), all => all.total.increment(), false],

@@ -18,7 +18,7 @@ import { replicaIdParts } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'
-import { authorOf, hasSameKeys, hasTotals } from '../../replica/settle'
+import { authorOf, hasTotals, rebasesAlone } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
 import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../field-set'
@@ -151,16 +151,15 @@ export function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outb
 }
 
 /**
- * Returns true if an entry follows a rejected change in a field that this store may no longer read. A rebase would need that field's
- * content, unless the two write different keys.
+ * Returns true if an entry follows a rejected change in a field that this store may no longer read. A rebase needs that
+ * field's content, unless `rebasesAlone` holds.
  *
  * @param rejected The join of the rejected changes. The versions of a pass would not show what they removed from a hidden field.
  */
 export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: Entry, lacks: FieldSet): boolean {
   if (rejected.state === type.bottom) return false
   return fieldsAcross(type, delta.state, rejected.state).some(
-    ({ name, type: field, parts }) =>
-      hasField(lacks, name) && !parts.includes(field.bottom) && !hasSameKeys(field, parts[0], parts[1], field.bottom),
+    ({ name, type: field, parts }) => hasField(lacks, name) && !rebasesAlone(field, parts[0], parts[1]),
   )
 }
 

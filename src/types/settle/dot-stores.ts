@@ -7,7 +7,7 @@ import { compareDots, type Dot } from '../../core/clock/dot'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
-import { isDotStore, joinDeltas, somePart } from './structure'
+import { cellOf, isDotStore, joinDeltas, somePart } from './structure'
 
 type Store = DotFun<unknown>
 
@@ -67,6 +67,18 @@ export function removesMissing(
     return !(delta as Store).some(isLive) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
   }
   return somePart(type, delta, [rejected, now], (child, part, others) => removesMissing(child, part, others, missing))
+}
+
+/**
+ * Returns true if a delta can be rebased past some rejected changes without the rest of the state. That holds for a register, and for
+ * a set or map of plain values, unless those changes have removed an entry where the delta writes.
+ */
+export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): boolean {
+  if (delta === type.bottom || rejected === type.bottom) return true
+  if (isDotStore(type)) return (rejected as Store).every(isLive)
+  const cell = cellOf(type)
+  if (cell === undefined || !isDotStore(cell)) return false
+  return !somePart(type, delta, [rejected], (child, part, [other]) => !rebasesAlone(child, part, other))
 }
 
 /**
