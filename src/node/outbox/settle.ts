@@ -109,9 +109,11 @@ export function settleOutbox(
     if (typeof form !== 'string' || entry.isVoid) continue
     if (!isEmpty(lacks)) rejected = merge(type, rejected, entry.delta)
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
-    if (!known.has(keyOf(dots))) found.push(reason)
+    if (!isDropped && !known.has(keyOf(dots))) found.push(reason)
     if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
   }
+  // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a neighbor.
+  if (dropped !== undefined && !contextLeq(dropped.dots, version.seen)) found.push(dropped)
   keepReasons(context, of, found)
   addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
   setFollower(context, of, {
