@@ -168,13 +168,15 @@ class Oracle {
     )
   }
 
-  /** The same exception, for an edit that replaces the mark of a lost edit of its row, or inserts next to lost, deleted text. */
+  /** The same exception, for an edit that replaces a lost element or the mark of a lost edit, or inserts next to lost, deleted text. */
   private followsLostEdit({ effects, number, life }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const lost = history.changes.filter(other => other.number < number && facts.lossesOf(other).length > 0)
-    return effects.some(({ field, touches }) => {
+    return effects.some(({ field, adds, touches }) => {
       const isRelated = (other: Effect): boolean =>
-        other.touches.some(token => touches.includes(token)) || (facts.isSequence(field) && other.adds.length > 0)
+        other.touches.some(token => touches.includes(token)) ||
+        other.adds.some(token => adds.includes(token)) ||
+        (facts.isSequence(field) && other.adds.length > 0)
       const wasMissing = (other: Change): boolean =>
         (!this.isSure(other) && facts.isReportedIncomplete(field)) || facts.isRepairRefused(other, life.user, failedMs)
       return lost.some(
