@@ -7,7 +7,7 @@
 import { memoByIdentity } from '../core/base/memo'
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
 import { authoredDots, initialPrefix, isInitialWriter } from '../core/clock/initial-writer'
-import type { ReplicaId } from '../core/clock/replica-id'
+import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { countReplicas, firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
@@ -107,6 +107,17 @@ function droppedSeeds(
   const unknown = seedWriters(was.seen).filter(id => isDropped(id) && !seedsOf(type).some(s => writerOf(s) === id))
   if (unknown.length > 0 && withoutFieldsOf(type, delta.state, unknown) !== delta.state) return undefined
   return seedsOf(type).filter(seed => isDropped(writerOf(seed)) && !seed.isUntouched(delta.state))
+}
+
+/** Returns the seeds of the fields that a state has never written. */
+export function unwrittenSeeds(type: AnyCrdt, state: unknown): readonly Seed[] {
+  return seedsOf(type).filter(seed => seed.isUntouched(state))
+}
+
+/** Returns true if a change edits the field of a seed, and brings no initial content for it, not even that of another schema. */
+export function omitsSeed({ state, seen }: Delta<AnyCrdt>, seed: Seed): boolean {
+  const { name } = replicaIdParts(writerOf(seed))
+  return !seed.isUntouched(state) && !seedWriters(seen).some(id => replicaIdParts(id).name === name)
 }
 
 /**

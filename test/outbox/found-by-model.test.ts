@@ -9,6 +9,7 @@ import {
   pnCounter,
   resettableCounter,
   struct,
+  text,
   withInitial,
 } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
@@ -653,6 +654,56 @@ describe('a change that the server accepts and loses, and then rejects when a co
     'keeps later typing in that case too',
     story(true, async w => {
       expect(await disputed(w, 2, [bad, type, type])).toEqual(['ok', 0, 'xx', ['old']])
+    }),
+  )
+})
+
+describe('initial content whose first edit the server has lost', () => {
+  const seeded = {
+    stock: eventual(withInitial(pnCounter(), 5)),
+    note: eventual(withInitial(text(), 'ab')),
+  }
+
+  test(
+    'stays when the edits that followed are accepted',
+    story(true, async w => {
+      const [first, line] = [await w.serve(seeded), w.at.line()]
+      const ann = await w.open(seeded, { peers: [line] })
+      first.stock.change(stock => stock.increment(100))
+      first.note.change(note => note.insert(2, 'c'))
+      await w.pass(1000)
+      line.cut()
+      ann.stock.change(stock => stock.increment(10))
+      ann.note.change(note => note.insert(1, 'x'))
+      w.crash(first)
+      // The new rules refuse the repair, but allow the pending edits.
+      const rules = rulesOf(seeded, {
+        stock: ({ after }) => after < 100 || 'too many',
+        note: ({ after }) => !after.includes('c') || 'no c',
+      })
+      const server = await w.serve(seeded, { rules })
+      line.heal()
+      await w.pass(5000)
+      expect(w.rejections).toEqual([])
+      for (const store of [server, ann]) expect([store.stock.value, store.note.value]).toEqual([15, 'axb'])
+    }),
+  )
+
+  test(
+    'stays when an insertion that followed is rejected',
+    story(true, async w => {
+      const [first, line] = [await w.serve(seeded), w.at.line()]
+      const ann = await w.open(seeded, { peers: [line] })
+      first.note.change(note => note.insert(2, 'c'))
+      await w.pass(1000)
+      line.cut()
+      const receipt = ann.note.change(note => note.insert(1, 'x'))
+      w.crash(first)
+      const server = await w.serve(seeded, { authorize: () => ({ write: [] }) })
+      line.heal()
+      expect(await w.reached(receipt)).toBe('failed')
+      await w.pass(1000)
+      expect([server.note.value, ann.note.value]).toEqual(['ab', 'ab'])
     }),
   )
 })

@@ -19,7 +19,7 @@ const schedules = byDepth(40, 150, 5000)
 /** Each has found a fault that has no short story, mostly with tabs and a server that loses changes. */
 const hardSeeds = [
   44, 84, 95, 116, 160, 222, 347, 410, 449, 6351, 20123, 20168, 20177, 400172, 400492, 406941, 407209, 408342, 411208,
-  411833, 414051,
+  411833, 414051, 418376, 418398, 418613,
 ]
 const hardSeedsOfSeveral = [
   1_000_083, 1_000_101, 1_000_119, 1_000_247, 1_001_045, 1_001_333, 1_001_839, 1_200_023, 1_200_335, 1_201_011,

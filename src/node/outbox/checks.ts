@@ -17,8 +17,10 @@ import {
   emptyChange,
   hasCustomBlank,
   meetsWaiting,
+  omitsSeed,
   restampDelta,
   staysWaiting,
+  unwrittenSeeds,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
@@ -26,7 +28,7 @@ import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { replacementStamp } from '../sync/brief'
 import { latestStampIn } from '../sync/change-filter'
-import { fieldsAcross } from '../sync/leaf-fields'
+import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { ownerOf } from './context'
 import type { Entry } from './entry'
@@ -79,6 +81,28 @@ export function missingCause(
   return data.length === 0 ? undefined : { reason: needsLost, data }
 }
 
+/**
+ * Adds initial content to the next edit of a field whose first edit the server has lost. That edit would otherwise be the first, and
+ * the initial content would disappear.
+ */
+export function withLostSeeds<Change extends Pick<Entry, 'delta'>>(
+  { context, settings, of }: Judging,
+  changes: readonly Change[],
+): readonly Change[] {
+  const { type } = settings[of]
+  const { ledger } = context.outbox[of]
+  if (type.seeding === undefined || !hasDots(missingAnywhere(ledger))) return changes
+  let lost = unwrittenSeeds(type, context[of].sync.replica.state).filter(({ delta }) =>
+    namesHeld(type, delta.state).some(name => hasDots(missingIn(ledger, name))),
+  )
+  return changes.map(change => {
+    const omitted = lost.filter(seed => omitsSeed(change.delta, seed))
+    lost = lost.filter(seed => seed.isUntouched(change.delta.state))
+    const delta = omitted.reduce((all, seed) => merge(type, all, seed.delta), change.delta)
+    return delta === change.delta ? change : { ...change, delta }
+  })
+}
+
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
 export function permissionProblem({ settings, from, of }: Judging, data: readonly string[]): string | undefined {
   return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
@@ -110,11 +134,13 @@ export function safeBlank(
   const { type } = settings[of]
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
-  // A built-in blank shows something only if content was waiting for its dots. Comparing costs as much as the fields.
+  // A built-in blank changes a value only if content was waiting for its dots, or if it takes the place of initial content.
+  // Comparing costs as much as the fields.
   const isSafe =
     after.state === before.state ||
     (contextsDisjoint(before.ahead, blank.seen) &&
       !meetsWaiting(type, blank.state, before.state) &&
+      !unwrittenSeeds(type, before.state).some(seed => omitsSeed(blank, seed)) &&
       !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))
   const delta = isSafe ? blank : emptyChange(type, change)
