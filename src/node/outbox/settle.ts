@@ -82,6 +82,11 @@ export function settleOutbox(
   let rejected = emptyDelta(type)
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
+  const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
+  // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
+  const mustVeto = (entry: Entry): boolean =>
+    (refused !== undefined && !contextsDisjoint(entry.delta.ahead, refused.dots)) ||
+    needsHidden(type, rejected, entry, lacks)
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -96,11 +101,7 @@ export function settleOutbox(
         ? unknownReason
         : entry.isVoid || !isOpen.has(entry)
           ? entry
-          : rebasedOrVetoed(
-              type,
-              pass,
-              needsHidden(type, rejected, entry, lacks) ? { ...entry, isVetoed: true } : entry,
-            )
+          : rebasedOrVetoed(type, pass, mustVeto(entry) ? { ...entry, isVetoed: true } : entry)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
@@ -113,7 +114,7 @@ export function settleOutbox(
     if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
   }
   // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a neighbor.
-  if (dropped !== undefined && !contextLeq(dropped.dots, version.seen)) found.push(dropped)
+  if (refused !== undefined) found.push(refused)
   keepReasons(context, of, found)
   addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
   setFollower(context, of, {
