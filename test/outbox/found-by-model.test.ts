@@ -707,3 +707,45 @@ describe('initial content whose first edit the server has lost', () => {
     }),
   )
 })
+
+test.each(variants)(
+  'a server stays readable after it rejects a lost change whose removal it has accepted: %s',
+  (_, of, schema, hasRoles) =>
+    story(hasRoles, async w => {
+      let write: true | string[] = true
+      const options = { disk: w.disk(), relay: w.relay().line(), authorize: () => ({ write }) }
+      const crashing = await w.serve(schema, options)
+      const line = w.at.line()
+      const [ann, bob] = [await w.open(schema, { peers: [w.at.line()] }), await w.open(schema, { peers: [line] })]
+      await w.pass(1000)
+      options.disk.delayMs = 5000
+      options.relay.cut()
+      bob.transaction(of, all => {
+        all.tags.add('lost')
+        all.total.increment()
+      })
+      await w.pass(100)
+      w.crash(crashing)
+      line.cut()
+      const removal = ann.tags.change(tags => tags.delete('lost'))
+      // A relay takes a repair only as a whole, and records no missing dots.
+      write = ['tags']
+      options.disk.delayMs = 2
+      options.relay.heal()
+      const server = await w.serve(schema, options)
+      await w.pass(60_000)
+      expect(await w.reached(removal)).toBe('ok')
+      line.heal()
+      await w.pass(60_000)
+      expect(w.rejections.filter(({ change }) => change)).toHaveLength(1)
+      server.tags.change(tags => tags.add('new'))
+      const late = await w.open(schema, { peers: [w.at.line()] })
+      await w.pass(1000)
+      for (const store of [server, ann, bob, late]) {
+        expect([...store.tags.value]).toEqual(['new'])
+        const copy = await w.open(schema)
+        await w.wait(Promise.resolve(copy.import(store.export())))
+        expect([...copy.tags.value]).toEqual(['new'])
+      }
+    })(),
+)

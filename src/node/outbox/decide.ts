@@ -20,7 +20,7 @@ import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import type { Delta, Replica } from '../../replica/replica'
+import { type Delta, makeDelta, type Replica } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
@@ -301,7 +301,11 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const isKnown = contextLeq(dots, ledger.voids)
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
-  const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
+  const safe = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
+  // A change that removes this content was accepted while the content was lost. A blank names no keys, so only its
+  // merge as a state ends that removal. A replica that kept it could not be decoded.
+  const delta = contextsDisjoint(now.ahead, dots) ? safe.delta : asState(safe.delta)
+  const after = delta === safe.delta ? safe.after : merge(type, now, delta)
   const blank = { delta, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
@@ -310,6 +314,9 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, unsavedVoids)))
   return undefined
 }
+
+const asState = ({ seen, ahead, chains, stamp, state }: Delta<AnyCrdt>): Delta<AnyCrdt> =>
+  makeDelta<AnyCrdt>(false, seen, ahead, chains, stamp, state)
 
 /** A sender can invent field names, and these are saved. */
 const namesLengthMax = 1000

@@ -3,7 +3,13 @@
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
 import { isInitialWriter } from '../../core/clock/initial-writer'
 import { mapReplicas } from '../../core/clock/replica-map'
 import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
@@ -16,7 +22,7 @@ import { hasField, unite } from '../field-set'
 import type { FieldParts } from '../sync/leaf-fields'
 import { fieldsAcross, placeAlong, withPlace } from '../sync/leaf-fields'
 import type { Ledger } from './ledger'
-import { commonDots, ledgerOf, missingIn } from './ledger'
+import { commonDots, hasDots, ledgerOf, missingAnywhere, missingIn } from './ledger'
 
 /** Confirmed state with its ledger. */
 export interface Confirmed {
@@ -82,12 +88,6 @@ export function withGains(
   const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
   const seen = joinContexts(replica.seen, dots)
   const chains = joinChains(replica.chains, marksWithin(delta.chains, delta.chains, dots), seen)
-  const state = gains.reduce(
-    (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.next),
-    replica.state as unknown,
-  )
-  const ahead = subtractContexts(joinContexts(replica.ahead, gains.length > 0 ? delta.ahead : replica.ahead), seen)
-  const version = makeDelta<AnyCrdt>(false, seen, ahead, chains, Math.max(replica.stamp, latestStamp(chains)), state)
   const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
   const listed = [...fields, ...ledger.missing.keys(), ...offer.ledger.missing.keys(), ...untaken.names]
   const known = new Set([...fields, ...ledger.missing.keys()])
@@ -101,7 +101,36 @@ export function withGains(
   }
   // A sender must not fill the ledger with the names of fields that nobody has.
   const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
-  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: ledgerOf(voids, names, missingOf) }
+  const next = ledgerOf(voids, names, missingOf)
+  const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead
+  const joined = gains.reduce(
+    (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.next),
+    replica.state as unknown,
+  )
+  const state = withoutRemovals(type, joined, seen, next, removed)
+  const stamp = Math.max(replica.stamp, latestStamp(chains))
+  const version = makeDelta<AnyCrdt>(false, seen, subtractContexts(removed, seen), chains, stamp, state)
+  return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: next }
+}
+
+/**
+ * Drops the removals of missing dots. A field's own join keeps them, but a replica that holds the removal of a seen dot cannot be
+ * decoded. A field has no content under its missing dots, so nothing else changes.
+ */
+function withoutRemovals(
+  type: AnyCrdt,
+  state: unknown,
+  seen: CausalContext,
+  ledger: Ledger,
+  removed: CausalContext,
+): unknown {
+  if (contextsDisjoint(removed, missingAnywhere(ledger))) return state
+  return fieldsAcross(type, state).reduce((all, field) => {
+    const dots = commonDots(removed, missingIn(ledger, field.name))
+    if (!hasDots(dots)) return all
+    const next = field.type.join(field.parts[0], field.type.bottom, contextIn(seen, ledger, field.name), dots, null)
+    return withPlace(all, placeAlong(type, [field]), next)
+  }, state)
 }
 
 const fieldsListedMax = 4096
