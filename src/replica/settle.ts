@@ -20,7 +20,7 @@ import { restampedState, withRestoredLowered } from './restamp'
 import { type Seed, seedingOf } from './seeding'
 import { merge } from './verbs'
 
-export { rebasesAlone, removesMissing } from '../types/settle/dot-stores'
+export { rebasesAlone, refills, removesMissing } from '../types/settle/dot-stores'
 export { hasTotals } from '../types/settle/rebase'
 export { meetsWaiting, neighborsOf, staysWaiting } from '../types/settle/waiting'
 

@@ -12,6 +12,7 @@ import {
   text,
   withInitial,
 } from 'meldkit'
+import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type AnyEdit, type Story, story, variants } from './stories'
@@ -747,5 +748,43 @@ test.each(variants)(
         await w.wait(Promise.resolve(copy.import(store.export())))
         expect([...copy.tags.value]).toEqual(['new'])
       }
+    })(),
+)
+
+test.each(variants)(
+  'a removal stays when the same one before it and its undo are rejected in turn: %s',
+  (_, of, schema, hasRoles) =>
+    story(hasRoles, async w => {
+      let write: true | string[] = true
+      const rules = rulesOf(schema, { note: ({ after }) => after === '' || 'No' })
+      const [disk, line] = [w.disk(), w.at.line()]
+      const server = await w.serve(schema, { disk, rules, authorize: () => ({ write }) })
+      server.tags.change(tags => tags.add('old'))
+      server.score.change(score => score.increment())
+      const ann = await w.open(schema, { replica: 'ann', peers: [line] })
+      await w.pass(1000)
+      const history = undoOf(ann, ['tags', 'score', 'note', 'total'])
+      const remove = (all: AnyEdit) => {
+        all.tags.delete('old')
+        all.score.reset()
+      }
+      // The verdict on the first change waits for the disk, while the permission for the second one ends.
+      disk.delayMs = 2000
+      ann.note.change(note => note.insert(0, 'x'))
+      ann.transaction(of, all => {
+        remove(all)
+        all.total.increment()
+      })
+      history.undo()
+      const receipt = ann.transaction(of, remove)
+      await w.pass(100)
+      write = ['tags', 'score']
+      line.cut()
+      await w.pass(5000)
+      line.heal()
+      expect(await w.reached(receipt)).toBe('ok')
+      await w.pass(5000)
+      expect(w.rejections).toHaveLength(3)
+      for (const store of [server, ann]) expect([store.tags.value.size, store.score.value]).toEqual([0, 0])
     })(),
 )

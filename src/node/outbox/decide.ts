@@ -20,7 +20,8 @@ import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, makeDelta, type Replica } from '../../replica/replica'
+import { type Delta, emptyDelta, makeDelta, type Replica } from '../../replica/replica'
+import { refills } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
@@ -164,6 +165,8 @@ interface Decisions {
   replica: Version
   /** The changes from the first void on that is not saved yet. */
   readonly parked: Checked[]
+  /** The join of the parked changes that may remove something. */
+  removals: Delta<AnyCrdt>
   readonly reasons: Reason[]
   readonly voided: Reason[]
   /** The dots that were decided earlier. */
@@ -185,6 +188,7 @@ export function decideEach(judging: Judging, submitted: readonly Entry[], isHeld
     ready: [],
     replica,
     parked: [],
+    removals: emptyDelta(type),
     reasons: [],
     voided: [],
     known: emptyContext(),
@@ -206,7 +210,12 @@ export function decideEach(judging: Judging, submitted: readonly Entry[], isHeld
       lengths.accepted(at, at + count)
       at += count
       if (!made.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
-      else if (problem !== undefined) stop = addVoid(judging, made, entries[at] as Entry, problem)
+      else if (problem !== undefined) {
+        const rejected = entries[at] as Entry
+        // A parked removal can still fail. The author's next one must not be rebased to nothing before that is known.
+        const isEarly = refills(type, rejected.delta.state, made.removals.state)
+        stop = isEarly ? 'unsettled' : addVoid(judging, made, rejected, problem)
+      }
       if (problem !== undefined && stop === undefined) lengths.voided(at++)
     } else if (isDecided(type, made.pass.now.seen, ledger, entry.delta)) {
       merge(type, made.pass.now, entry.delta)
@@ -279,6 +288,7 @@ function acceptRun(
     else {
       const isRewritten = run.some((entry, at) => entry !== entries[count + at])
       addSettled(made, pass, { delta, isVoid: false, isRewritten }, false)
+      if (made.parked.length > 0 && hasDots(delta.ahead)) made.removals = merge(type, made.removals, delta)
       count = upTo
     }
   }

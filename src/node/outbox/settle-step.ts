@@ -4,10 +4,12 @@
 
 import {
   type CausalContext,
+  contextLeq,
   contextsDisjoint,
   emptyContext,
   hasSeen,
   joinContexts,
+  subtractContexts,
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
@@ -75,7 +77,7 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
   const { voids, irreversible } = pass
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
   if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
-  if (entry.isVetoed) return needsVoid
+  if (entry.isVetoed) return entry.undoes !== undefined && hasDots(entry.undoes) ? restoresVoid : needsVoid
   if (needsMissing(type, pass, entry)) return needsLost
   const { was, now } = authorsVersions(type, pass, entry)
   const delta = rebaseDelta(type, entry.delta, was, now, { voids })
@@ -86,10 +88,15 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 /**
  * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created the same row
  * meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry stays until the verdict.
+ *
+ * An undo of a void change is void at once, unless it also reverts a change outside `decided`. Without the undo, a repeated removal
+ * would become empty, and could not take the place of that change if it is rejected too.
  */
-export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
+export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
   const form = rebased(type, pass, entry)
-  if (typeof form !== 'string' || form === undoesVoid) return form
+  if (typeof form !== 'string') return form
+  if (form === undoesVoid && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided))
+    return form
   const { was, now } = authorsVersions(type, pass, entry)
   return {
     ...entry,
@@ -181,7 +188,7 @@ export function settleAll(
   let pass = startPass(base, voids, entries)
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
-    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry)
+    const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry, base.seen)
     const settled = typeof form === 'string' ? blanked(type, entry) : form
     pass = advanced(type, pass, entry, settled)
     return settled

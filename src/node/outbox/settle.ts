@@ -101,7 +101,7 @@ export function settleOutbox(
         ? unknownReason
         : entry.isVoid || !isOpen.has(entry)
           ? entry
-          : rebasedOrVetoed(type, pass, mustVeto(entry) ? { ...entry, isVetoed: true } : entry)
+          : rebasedOrVetoed(type, pass, mustVeto(entry) ? { ...entry, isVetoed: true } : entry, start.seen)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)

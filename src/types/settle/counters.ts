@@ -29,13 +29,20 @@ export function rebaseCounter(
     return row.at === 0 && baseAt === 0 ? undefined : makeRow(row.at, sum, baseAt, baseSum)
   })
   if (!isPossible) return undefined
-  if (everyReplica(delta, row => row.baseAt === 0)) return rows
-  const more = returnedRows(was, now)
+  if (!isReset(delta)) return rows
+  const returned = returnedRows(was, now)
+  // A reset with nothing left to clear must stay a reset: the one that has cleared those rows may still be rejected.
+  const more = isReset(rows) || isReset(returned) ? returned : baselinesOf(now)
   return more.ids.reduce((all, id, i) => {
     const [row, { baseAt, baseSum }] = [getOf(all, id) ?? noRow, more.values[i] as CounterRow]
     return row.baseAt >= baseAt ? all : setOf(all, id, makeRow(row.at, row.sum, baseAt, baseSum))
   }, rows)
 }
+
+const isReset = (delta: CounterState): boolean => !everyReplica(delta, row => row.baseAt === 0)
+
+const baselinesOf = (state: CounterState): CounterState =>
+  mapReplicas(state, ({ baseAt, baseSum }) => (baseAt > 0 ? makeRow(0, 0, baseAt, baseSum) : undefined))
 
 /** Returns the baselines that clear in `now` what only rejected changes had cleared in `was`. */
 export function returnedRows(was: CounterState, now: CounterState): CounterState {

@@ -81,6 +81,14 @@ export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): 
   return !somePart(type, delta, [rejected], (child, part, [other]) => !rebasesAlone(child, part, other))
 }
 
+/** Returns true if a delta writes to a dot store from which some earlier changes only remove. */
+export function refills(type: AnyCrdt, delta: unknown, earlier: unknown): boolean {
+  if (delta === type.bottom || earlier === type.bottom) return false
+  // The marks of a row count too.
+  if (type.bottom === emptyDotFun()) return (delta as Store).some(isLive) && !(earlier as Store).some(isLive)
+  return somePart(type, delta, [earlier], (child, part, [other]) => refills(child, part, other))
+}
+
 /**
  * Leaves out the removals of rejected entries. A blank does not name its entries, so a replica that receives such a
  * removal first would keep it forever.
