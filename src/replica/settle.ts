@@ -49,11 +49,15 @@ export const hasCustomBlank: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoBy
   return blank !== undefined || inner.some(each => each !== undefined && hasCustomBlank(each))
 })
 
-/** Returns a change with its authored dots and their marks, and nothing else. */
+/**
+ * Returns a change with its authored dots and their marks, and nothing else.
+ *
+ * It lists no keys, so it merges as a state. That ends a removal which has been waiting for one of its dots.
+ */
 export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
   const seen = authoredDots(delta.seen)
   const chains = mapReplicas(delta.chains, (marks, id) => getOf(seen, id) && marks)
-  return makeDelta<T>(true, seen, emptyContext(), chains, delta.stamp, type.bottom as State<T>)
+  return makeDelta<T>(false, seen, emptyContext(), chains, delta.stamp, type.bottom as State<T>)
 }
 
 interface RebaseOptions {
@@ -141,10 +145,10 @@ export function restampDelta<T extends AnyCrdt>(
   return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, stamp, state)
 }
 
-function withState<T extends AnyCrdt>(type: T, { seen, chains, stamp }: Delta<T>, state: unknown): Delta<T> {
+function withState<T extends AnyCrdt>(type: T, { names, seen, chains, stamp }: Delta<T>, state: unknown): Delta<T> {
   const writer = hashWriter(0)
   type.write(writer, state)
-  return makeDelta<T>(true, seen, subtractContexts(writer.ahead(), seen), chains, stamp, state as State<T>)
+  return makeDelta<T>(names, seen, subtractContexts(writer.ahead(), seen), chains, stamp, state as State<T>)
 }
 
 /** Returns the writer of one change. */

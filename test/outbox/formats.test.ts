@@ -22,6 +22,7 @@ import { decodeEntries, type Entry, encodeEntries } from '../../src/node/outbox/
 import { readBody, writeBody } from '../../src/node/outbox/message-codec'
 import type { Body } from '../../src/node/outbox/messages'
 import { readBlobs, withBlobs } from '../../src/node/wire/blobs'
+import { blankDelta } from '../../src/replica/settle'
 import { fixtures } from '../arbitraries'
 import { byDepth } from '../support/depth'
 import { type Story, story, variants } from './stories'
@@ -159,9 +160,11 @@ describe('entries', () => {
     return fc.array(step, { minLength: 1, maxLength: 6 }).map(steps => {
       const writers = [replica(type, 'ann'), replica(type, 'ben')]
       const entries = steps.flatMap(([op, by, undoes, isVoid, isVetoed, saw], now): Entry[] => {
-        const [next, delta] = change(type, writers[by]!, edit => void apply(edit.field, op), { now })
+        const [next, made] = change(type, writers[by]!, edit => void apply(edit.field, op), { now })
         writers[by] = next
-        return delta.seen.ids.length === 0 ? [] : [{ delta, undoes, isVoid, isVetoed, isForeign: now % 3 === 1, saw }]
+        if (made.seen.ids.length === 0) return []
+        const delta = isVoid ? blankDelta(type, made) : made
+        return [{ delta, undoes, isVoid, isVetoed, isForeign: now % 3 === 1, saw }]
       })
       const plain = (all: readonly Entry[]) => all.map(entry => ({ ...entry, delta: encode(type, entry.delta) }))
       return { type, entries, plain }

@@ -709,47 +709,94 @@ describe('initial content whose first edit the server has lost', () => {
   )
 })
 
-test.each(variants)(
-  'a server stays readable after it rejects a lost change whose removal it has accepted: %s',
-  (_, of, schema, hasRoles) =>
-    story(hasRoles, async w => {
-      let write: true | string[] = true
-      const options = { disk: w.disk(), relay: w.relay().line(), authorize: () => ({ write }) }
-      const crashing = await w.serve(schema, options)
-      const line = w.at.line()
-      const [ann, bob] = [await w.open(schema, { peers: [w.at.line()] }), await w.open(schema, { peers: [line] })]
-      await w.pass(1000)
-      options.disk.delayMs = 5000
-      options.relay.cut()
-      bob.transaction(of, all => {
-        all.tags.add('lost')
-        all.total.increment()
-      })
-      await w.pass(100)
-      w.crash(crashing)
-      line.cut()
-      const removal = ann.tags.change(tags => tags.delete('lost'))
-      // A relay takes a repair only as a whole, and records no missing dots.
-      write = ['tags']
-      options.disk.delayMs = 2
-      options.relay.heal()
+describe.each(variants)('a lost change is rejected after its removal was accepted: %s', (_, of, schema, hasRoles) => {
+  /** Bob's change reaches Ann, but neither the disk nor the relay. Ann removes its tag while the server is down. */
+  async function lose(w: Story) {
+    let write: true | string[] = true
+    const relay = w.relay()
+    const options = { members: [], disk: w.disk(), relay: relay.line(), authorize: () => ({ write }) }
+    const crashing = await w.serve(schema, options)
+    const [elsewhere, line] = [w.address(), w.at.line()]
+    const toOther = elsewhere.line()
+    toOther.cut()
+    const ann = await w.open(schema, { peers: [w.at.line()] })
+    const bob = await w.open(schema, { peers: [line, toOther] })
+    await w.pass(1000)
+    options.disk.delayMs = 5000
+    options.relay.cut()
+    bob.transaction(of, all => {
+      all.tags.add('lost')
+      all.total.increment()
+    })
+    await w.pass(100)
+    w.crash(crashing)
+    line.cut()
+    const removal = ann.tags.change(tags => tags.delete('lost'))
+    // A relay takes a repair only as a whole, and records no missing dots.
+    write = ['tags']
+    options.disk.delayMs = 2
+    options.relay.heal()
+    return { ann, bob, line, removal, options, relay, elsewhere, toOther }
+  }
+
+  async function expectReadable(w: Story, stores: readonly AnyEdit[]) {
+    expect(w.rejections.filter(({ change }) => change)).toHaveLength(1)
+    stores[0].tags.change((tags: AnyEdit) => tags.add('new'))
+    const late = await w.open(schema, { peers: [w.at.line()] })
+    await w.pass(1000)
+    for (const store of [...stores, late]) {
+      expect([...store.tags.value]).toEqual(['new'])
+      const copy = await w.open(schema)
+      await w.wait(Promise.resolve(copy.import(store.export())))
+      expect([...copy.tags.value]).toEqual(['new'])
+    }
+  }
+
+  test.each([
+    ['is idle', false],
+    ['writes while it saves the void', true],
+  ])(
+    'the server stays readable if it %s',
+    story(hasRoles, async (w, _: string, isBusy: boolean) => {
+      const { ann, bob, line, removal, options } = await lose(w)
       const server = await w.serve(schema, options)
       await w.pass(60_000)
       expect(await w.reached(removal)).toBe('ok')
+      options.disk.delayMs = 300
       line.heal()
-      await w.pass(60_000)
-      expect(w.rejections.filter(({ change }) => change)).toHaveLength(1)
-      server.tags.change(tags => tags.add('new'))
-      const late = await w.open(schema, { peers: [w.at.line()] })
-      await w.pass(1000)
-      for (const store of [server, ann, bob, late]) {
-        expect([...store.tags.value]).toEqual(['new'])
-        const copy = await w.open(schema)
-        await w.wait(Promise.resolve(copy.import(store.export())))
-        expect([...copy.tags.value]).toEqual(['new'])
+      for (let ms = 0; ms < 60_000; ms += 200) {
+        if (isBusy) server.title.change(title => title.set(`${ms}`))
+        await w.pass(200)
       }
-    })(),
-)
+      await w.pass(5000)
+      await expectReadable(w, [server, ann, bob])
+    }),
+  )
+
+  test(
+    'the server stays readable if another server rejects the change',
+    story(hasRoles, async w => {
+      const { ann, bob, removal, options, relay, elsewhere, toOther } = await lose(w)
+      const server = await w.serve(schema, options)
+      options.relay.cut()
+      const { authorize } = options
+      const other = await w.serve(schema, {
+        replica: 'other',
+        members: [],
+        peers: [elsewhere],
+        relay: relay.line(),
+        authorize,
+      })
+      await w.pass(60_000)
+      toOther.heal()
+      await w.pass(60_000)
+      options.relay.heal()
+      await w.pass(60_000)
+      expect(await w.reached(removal)).toBe('ok')
+      await expectReadable(w, [server, other, ann, bob])
+    }),
+  )
+})
 
 test.each(variants)(
   'a removal stays when the same one before it and its undo are rejected in turn: %s',

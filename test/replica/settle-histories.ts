@@ -183,7 +183,14 @@ export function checkSettling(subject: Settled, { base, changes, late, isTwice }
       voids.add(time)
       expect(textOf(view(type, after)), 'a blank changes no view').toBe(textOf(view(type, now)))
       expect(encode(type, verbs.blankDelta(type, copy)), 'the blank of a blank').toEqual(encode(type, result))
-    }
+      // Another writer has edited the rejected content, and that edit arrives before the blank.
+      const early = make(subject, replica(type, 'south', merge(type, was, delta)), [...late, ...base], 1000).delta
+      const waiting = merge(type, replica(type, 'reader', now), early)
+      expect(
+        () => decode(type, encode(type, merge(type, waiting, copy))),
+        'a blank ends a waiting removal',
+      ).not.toThrow()
+    } else expect(rebased.names, 'a rebased change lists its keys').toBe(delta.names)
     isComparable &&= intents !== undefined
     if (intents && !isRejected)
       isComparable &&= !subject.dependsOnView?.(intents) || (!isTwice && shown(was) === shown(now))
@@ -204,7 +211,7 @@ export function checkSettling(subject: Settled, { base, changes, late, isTwice }
 
 /** Checks the identity of a settled delta, and returns it as a peer decodes it. */
 function checkedCopy(type: AnyCrdt, result: Version, original: Version): Version {
-  const identity = ({ seen, chains, stamp, names }: Version): string => JSON.stringify([seen, chains, stamp, names])
+  const identity = ({ seen, chains, stamp }: Version): string => JSON.stringify([seen, chains, stamp])
   expect(identity(result)).toBe(identity(original))
   const bytes = encode(type, result)
   const copy = decode(type, bytes)

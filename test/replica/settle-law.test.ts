@@ -62,6 +62,11 @@ describe('the law finds', () => {
     ['a blank with content', 'text', { blankDelta: (_, delta) => delta }],
     ['text that hangs on missing elements', 'text', { blankDelta: emptyChange, rebaseDelta: unchanged }],
     [
+      'a blank that claims to list its keys',
+      'addWinsSet',
+      { blankDelta: (t, d) => ({ ...blankDelta(t, d), names: true }) },
+    ],
+    [
       'a blank with a wrong `ahead`',
       'lwwRegister',
       { blankDelta: (t, d) => ({ ...blankDelta(t, d), ahead: d.ahead }) },

@@ -20,7 +20,7 @@ import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, emptyDelta, makeDelta, type Replica } from '../../replica/replica'
+import { type Delta, emptyDelta, type Replica } from '../../replica/replica'
 import { refills } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
@@ -311,11 +311,7 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const isKnown = contextLeq(dots, ledger.voids)
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
-  const safe = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
-  // A change that removes this content was accepted while the content was lost. A blank names no keys, so only its
-  // merge as a state ends that removal. A replica that kept it could not be decoded.
-  const delta = contextsDisjoint(now.ahead, dots) ? safe.delta : asState(safe.delta)
-  const after = delta === safe.delta ? safe.after : merge(type, now, delta)
+  const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
   const blank = { delta, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
   refuseForged(type, now, pass.now, delta)
@@ -324,9 +320,6 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, unsavedVoids)))
   return undefined
 }
-
-const asState = ({ seen, ahead, chains, stamp, state }: Delta<AnyCrdt>): Delta<AnyCrdt> =>
-  makeDelta<AnyCrdt>(false, seen, ahead, chains, stamp, state)
 
 /** A sender can invent field names, and these are saved. */
 const namesLengthMax = 1000

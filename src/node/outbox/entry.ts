@@ -130,14 +130,15 @@ export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits):
       const saw = flags & sawFlag ? readContext(from.head) : undefined
       const blob = from.blob()
       const before = flags & followsFlag ? (last ?? from.head.refuse('a previous change', flags)) : undefined
+      const isVoid = (flags & isVoidFlag) !== 0
       const delta = before
-        ? lend(blob, 0, blob.length, limits, [before.id], reader => readNext(type, reader, before, blob.length))
+        ? lend(blob, 0, blob.length, limits, [before.id], reader => readNext(type, reader, before, blob.length, isVoid))
         : decode(type, blob, limits)
       last = lastOf(delta)
       return {
         delta,
         undoes,
-        isVoid: (flags & isVoidFlag) !== 0,
+        isVoid,
         isVetoed: (flags & isVetoedFlag) !== 0,
         isForeign: (flags & isForeignFlag) !== 0,
         saw,
@@ -151,6 +152,7 @@ function readNext(
   reader: ByteReader,
   { id, mark: before }: NonNullable<Last>,
   end: number,
+  isBlank: boolean,
 ): Delta<AnyCrdt> {
   const counter = before.counter + reader.uint()
   const stamp = before.stamp + reader.uint()
@@ -163,7 +165,7 @@ function readNext(
   const state: unknown = type.read(reader)
   if (reader.offset() < end) reader.refuse('the end', 'more bytes')
   const ahead = countReplicas(reader.ahead()) === 0 ? emptyContext() : subtractContexts(reader.ahead(), seen)
-  return makeDelta<AnyCrdt>(true, seen, ahead, chains, stamp, state)
+  return makeDelta<AnyCrdt>(!isBlank, seen, ahead, chains, stamp, state)
 }
 
 const lend = /* @__PURE__ */ readerLender()
