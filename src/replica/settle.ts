@@ -118,6 +118,13 @@ export function unwrittenSeeds(type: AnyCrdt, state: unknown): readonly Seed[] {
   return seedsOf(type).filter(seed => seed.isUntouched(state))
 }
 
+/** Returns the seeds that a version had, and that its replacement lacks together with all edits of their fields. */
+export function lostSeeds(type: AnyCrdt, old: Delta<AnyCrdt>, next: Delta<AnyCrdt>): readonly Seed[] {
+  return unwrittenSeeds(type, next.state).filter(
+    seed => getOf(old.seen, writerOf(seed)) && !getOf(next.seen, writerOf(seed)),
+  )
+}
+
 /** Returns true if a change edits the field of a seed, and brings no initial content for it, not even that of another schema. */
 export function omitsSeed({ state, seen }: Delta<AnyCrdt>, seed: Seed): boolean {
   const { name } = replicaIdParts(writerOf(seed))

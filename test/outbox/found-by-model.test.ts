@@ -665,9 +665,12 @@ describe('initial content whose first edit the server has lost', () => {
     note: eventual(withInitial(text(), 'ab')),
   }
 
-  test(
-    'stays when the edits that followed are accepted',
-    story(true, async w => {
+  test.each([
+    ['one server', false],
+    ['a relay, which records no missing dots', true],
+  ])(
+    'stays when the edits that followed are accepted, on %s',
+    story(true, async (w, _: string, isRelayed: boolean) => {
       const [first, line] = [await w.serve(seeded), w.at.line()]
       const ann = await w.open(seeded, { peers: [line] })
       first.stock.change(stock => stock.increment(100))
@@ -682,9 +685,9 @@ describe('initial content whose first edit the server has lost', () => {
         stock: ({ after }) => after < 100 || 'too many',
         note: ({ after }) => !after.includes('c') || 'no c',
       })
-      const server = await w.serve(seeded, { rules })
+      const server = await w.serve(seeded, { rules, ...(isRelayed && { relay: w.relay().line() }) })
       line.heal()
-      await w.pass(5000)
+      await w.pass(60_000)
       expect(w.rejections).toEqual([])
       for (const store of [server, ann]) expect([store.stock.value, store.note.value]).toEqual([15, 'axb'])
     }),

@@ -28,7 +28,7 @@ import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { replacementStamp } from '../sync/brief'
 import { latestStampIn } from '../sync/change-filter'
-import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
+import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { ownerOf } from './context'
 import type { Entry } from './entry'
@@ -79,28 +79,6 @@ export function missingCause(
   })
   const data = fields.map(({ name }) => name)
   return data.length === 0 ? undefined : { reason: needsLost, data }
-}
-
-/**
- * Adds initial content to the next edit of a field whose first edit the server has lost. That edit would otherwise be the first, and
- * the initial content would disappear.
- */
-export function withLostSeeds<Change extends Pick<Entry, 'delta'>>(
-  { context, settings, of }: Judging,
-  changes: readonly Change[],
-): readonly Change[] {
-  const { type } = settings[of]
-  const { ledger } = context.outbox[of]
-  if (type.seeding === undefined || !hasDots(missingAnywhere(ledger))) return changes
-  let lost = unwrittenSeeds(type, context[of].sync.replica.state).filter(({ delta }) =>
-    namesHeld(type, delta.state).some(name => hasDots(missingIn(ledger, name))),
-  )
-  return changes.map(change => {
-    const omitted = lost.filter(seed => omitsSeed(change.delta, seed))
-    lost = lost.filter(seed => seed.isUntouched(change.delta.state))
-    const delta = omitted.reduce((all, seed) => merge(type, all, seed.delta), change.delta)
-    return delta === change.delta ? change : { ...change, delta }
-  })
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */

@@ -2,7 +2,7 @@
  * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may differ.
  */
 
-import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
+import { contextLeq } from '../../core/clock/causal-context'
 import type { Replica } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -19,7 +19,7 @@ import { claimOf } from './follow'
 import { hasDots } from './ledger'
 import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
-import { baseAfterReset, settleOutbox } from './settle'
+import { settleAfterReset } from './settle'
 
 /** Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged. */
 export function compareTakenOver(
@@ -48,9 +48,8 @@ export function compareTakenOver(
   const ledger = canMerge ? joinLedgers(stored, memory.ledger) : winner.ledger
   setClass(context, of, { ledger })
   const settled = (outbox: Outbox, base: Base): Outbox => {
-    if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) return outbox
     setFollower(context, of, { outbox })
-    settleOutbox(context, settings, of, baseAfterReset(context, settings[of].type, outbox, base, winner))
+    settleAfterReset(context, settings, of, base, winner)
     return followerOf(context, of).outbox
   }
   const second = settled(theirs.outbox, memory)

@@ -34,7 +34,7 @@ import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
 import { rewriteName } from './agreement'
 import { isCostly } from './author-versions'
-import { mayVoid, problemOf, safeBlank, withFittingStamps, withLostSeeds } from './checks'
+import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
 import { addVoids, contactOf, keepReasons, post, reasonsMax, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
@@ -150,11 +150,7 @@ type Version = Replica<AnyCrdt>
 
 /** Returns true if new changes can be accepted as they are. */
 function passes(judging: Judging, before: Version, after: Version, delta: Delta<AnyCrdt>): boolean {
-  return (
-    withFittingStamps(judging, before, delta) === delta &&
-    withLostSeeds(judging, [{ delta }])[0]?.delta === delta &&
-    problemOf(judging, before, after, delta) === undefined
-  )
+  return withFittingStamps(judging, before, delta) === delta && problemOf(judging, before, after, delta) === undefined
 }
 
 /** The decisions about the entries of one message, before any of them takes effect. */
@@ -176,9 +172,8 @@ interface Decisions {
   readonly isExclusive: boolean
 }
 
-export function decideEach(judging: Judging, submitted: readonly Entry[], isHeld = false): void {
+export function decideEach(judging: Judging, entries: readonly Entry[], isHeld = false): void {
   const { context, settings, from, of } = judging
-  const entries = withLostSeeds(judging, submitted)
   const { type } = settings[of]
   const { ledger } = context.outbox[of]
   const { replica } = context[of].sync

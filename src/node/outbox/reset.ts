@@ -35,7 +35,7 @@ import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
 import { rebuildShown } from './pending'
 import type { OutboxSettings } from './settings'
-import { baseAfterReset, settleOutbox } from './settle'
+import { settleAfterReset } from './settle'
 import type { Reset } from './state'
 import { postInOrder } from './submit'
 
@@ -116,11 +116,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     ),
   })
   setLacks(context, settings, of, lacks)
-  if (contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids)) rebuildShown(context, settings[of])
-  else {
-    const next = { version: replica, ledger, lacks }
-    settleOutbox(context, settings, of, baseAfterReset(context, settings[of].type, outbox, base, next))
-  }
+  if (!settleAfterReset(context, settings, of, base, { version: replica, ledger, lacks }))
+    rebuildShown(context, settings[of])
   // Entries that the old state had decided may be due again.
   for (const [name, { hello }] of context.outbox.contacts)
     if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })

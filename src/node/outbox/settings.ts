@@ -4,6 +4,7 @@
 
 import type { CausalContext } from '../../core/clock/causal-context'
 import type { Delta, Replica } from '../../replica/replica'
+import type { Seed } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
 import type { FieldSet } from '../field-set'
 import type { ClassMessage, DataClass } from '../node-message'
@@ -49,6 +50,8 @@ export interface Base {
   readonly lacks: FieldSet
   /** The voids that the application knows already. */
   readonly reported?: CausalContext
+  /** The initial content that this state has, and its replacement lacks. */
+  readonly lostSeeds?: readonly Seed[]
 }
 
 type Step<More extends unknown[], Result = void> = (

@@ -18,7 +18,8 @@ import { replicaIdParts } from '../../core/clock/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'
-import { authorOf, hasTotals, rebasesAlone } from '../../replica/settle'
+import type { Seed } from '../../replica/seeding'
+import { authorOf, hasTotals, lostSeeds, omitsSeed, rebasesAlone } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
 import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../field-set'
@@ -68,7 +69,7 @@ export function settleOutbox(
     lacks,
   } = base ?? { version: confirmedOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
   const { outbox: before, reported } = followerOf(context, of)
-  const entries = allEntries(type, before, schemasOf(context))
+  const entries = withSeeds(type, allEntries(type, before, schemasOf(context)), base?.lostSeeds ?? [])
   const open = entries.filter(({ delta }) => !isDecided(type, version.seen, baseLedger, delta))
   const start = withoutDots(
     version,
@@ -135,11 +136,42 @@ export function settleOutbox(
   }
 }
 
+/** Adds each seed to the first edit of its field. Otherwise that edit would replace the initial content. */
+function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly Seed[]): readonly Entry[] {
+  let left = seeds
+  return entries.map(entry => {
+    const omitted = left.filter(seed => omitsSeed(entry.delta, seed))
+    left = left.filter(seed => seed.isUntouched(entry.delta.state))
+    const delta = omitted.reduce((all, seed) => merge(type, all, seed.delta), entry.delta)
+    return delta === entry.delta ? entry : { ...entry, delta }
+  })
+}
+
+/**
+ * Settles the outbox after confirmed state was replaced, if the ledger has voided an entry or initial content is lost. Returns false
+ * if there was nothing to settle.
+ */
+export function settleAfterReset(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  old: Base,
+  next: Base,
+): boolean {
+  const { type } = settings[of]
+  const { outbox } = followerOf(context, of)
+  const seeds = hasDots(outbox.dots) ? lostSeeds(type, old.version, next.version) : []
+  const standing = subtractContexts(outbox.dots, outbox.voids)
+  if (seeds.length === 0 && contextsDisjoint(standing, context.outbox[of].ledger.voids)) return false
+  settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds })
+  return true
+}
+
 /**
  * Chooses the version on which to settle an outbox whose confirmed state is replaced. That is the old one, unless it contains an entry
  * that the authority has lost and then voided: the later entries would keep that content.
  */
-export function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old: Base, next: Base): Base {
+function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old: Base, next: Base): Base {
   const voids = commonDots(subtractContexts(outbox.dots, outbox.voids), next.ledger.voids)
   if (contextsDisjoint(voids, old.version.seen)) return old
   const entries = allEntries(type, outbox, schemasOf(context))
