@@ -11,7 +11,8 @@ import { facetsOf } from '../types/facets'
 import { showsSame } from '../types/looks-same'
 import { attempt } from '../types/record-fields'
 import { hasSameKeys, onlyAdds } from '../types/settle/harmless-undo'
-import { mapParts } from '../types/settle/structure'
+import { hasPlainWrites } from '../types/settle/last-writes'
+import { mapParts, somePart } from '../types/settle/structure'
 import { hiddenIn } from '../types/view-source'
 import { type Delta, emptyDeltaLog, replicaOf } from './replica'
 import { authorOf } from './settle'
@@ -62,6 +63,14 @@ export function undoRevealsVoid(
     return part
   })
   return reveals
+}
+
+/** Returns true if a change may overwrite rejected content, which the history of a concurrent change would still have. */
+export function mayHideVoid(type: AnyCrdt, change: unknown, was: unknown, now: unknown): boolean {
+  return (
+    hasPlainWrites(type, change) ||
+    somePart(type, change, [was, now], (field, part, [old, next]) => old !== next && !onlyAdds(field, part, old, next))
+  )
 }
 
 function hashOf(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {

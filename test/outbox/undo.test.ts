@@ -41,6 +41,7 @@ type Case = readonly [name: string, type: unknown, old: Edit, rejected: Edit, la
 // biome-ignore format: a table
 const hiding: readonly Case[] = [
   ['lwwRegister', lwwRegister(''), e => e.set('old'), e => e.set('rejected'), e => e.set('later')],
+  ['register', register(''), e => e.set('old'), e => e.set('rejected'), e => e.set('later')],
   ['mvRegister', mvRegister(), e => e.set('old'), e => e.set('rejected'), e => e.set('later')],
   ['addWinsSet', addWinsSet(), e => e.add('old'), e => e.add('rejected'), e => e.clear()],
   ['a rejected removal', addWinsSet(), e => e.add('old'), e => e.remove('old'), e => e.add('old')],
@@ -134,60 +135,57 @@ describe.each(independent.map(edits => [edits[0], edits] as const))('an edit bes
   )
 })
 
-describe.each(['lwwRegister', 'mvRegister'] as const)('an undo in a %s between tabs', kind => {
-  const title = kind === 'lwwRegister' ? lwwRegister('') : mvRegister<string>()
-  const schema = {
-    tags: eventual(addWinsSet<string>()),
-    title: eventual(title as ReturnType<typeof mvRegister<string>>),
-  }
-  const rules = rulesOf(schema, { tags: ({ after }) => !after.has('bad') || 'No bad tags' })
+describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between tabs: %s', (_, edits) => {
+  const [name, type, old, rejected, later] = edits
+  const schema = { forbidden: eventual(pnCounter()), field: eventual(type as never) }
 
+  /** Only the first tab has a server connection, and `undo` heals it. */
   async function offlineTabs(w: Story) {
-    const server = await w.serve(schema, { rules })
+    const server = await w.serve(schema, { rules: rulesOf(schema, { forbidden: () => 'No' }) })
     const [line, tabs] = [w.at.line(), w.channel()]
-    line.cut()
     const one = await w.open(schema, { name: 'one', peers: [tabs, line] })
-    const [two, three] = [
-      await w.open(schema, { peers: [tabs] }),
-      await w.open(schema, { name: 'three', peers: [tabs] }),
-    ]
-    await w.pass(500)
-    const forbid = () =>
-      one.transaction('eventual', ({ tags, title }) => {
-        tags.add('bad')
-        title.set('rejected')
-      })
-    return { server, line, two, three, forbid, history: undoOf(three, ['title']) }
-  }
-
-  test(
-    'does not restore a rejected value that another tab has replaced too',
-    story(true, async w => {
-      const { server, line, two, three, forbid, history } = await offlineTabs(w)
-      forbid()
-      await w.pass(500)
-      two.title.change(title => title.set('two'))
-      three.title.change(title => title.set('three'))
-      history.undo()
-      await w.pass(500)
-      line.heal()
-      await w.pass(10_000)
-      expect(JSON.stringify(server.title.value)).not.toContain('rejected')
-      expect(three.title.value).toEqual(server.title.value)
-    }),
-  )
-
-  test(
-    'counts if its tab never saw the rejected value',
-    story(true, async w => {
-      const { server, line, three, forbid, history } = await offlineTabs(w)
-      forbid()
-      three.title.change(title => title.set('three'))
+    const two = await w.open(schema, { peers: [tabs] })
+    const three = await w.open(schema, { name: 'three', peers: [tabs] })
+    one.field.change(old)
+    await w.pass(1000)
+    line.cut()
+    const history = undoOf(three, ['field'])
+    const forbid = () => one.transaction('eventual', ({ forbidden, field }) => [forbidden.increment(), rejected(field)])
+    async function undo() {
       const [receipt] = history.undo().receipts
       await w.pass(500)
       line.heal()
-      expect(await w.reached(receipt!)).toBe('ok')
-      expect(server.title.value).toEqual(kind === 'lwwRegister' ? '' : [])
+      await w.pass(10_000)
+      expect(json(three.field.value)).toBe(json(server.field.value))
+      return receipt && w.reached(receipt)
+    }
+    return { server, one, two, three, forbid, undo }
+  }
+
+  test.each(['one', 'two'] as const)(
+    'does not restore a rejected edit that tab %s has hidden too',
+    story(true, async (w, other: 'one' | 'two') => {
+      const tabs = await offlineTabs(w)
+      tabs.forbid()
+      await w.pass(500)
+      tabs[other].field.change(later)
+      tabs.three.field.change(later)
+      expect(await tabs.undo()).toBe('failed')
+    }),
+  )
+
+  // These edits need the rejected one.
+  if (['a rejected removal', 'removeWinsSet', 'movableList'].includes(name)) return
+
+  test.each([false, true])(
+    'counts if its tab never saw the rejected edit, also after a rejection of its own: %s',
+    story(true, async (w, hasOwnVoid: boolean) => {
+      const { server, three, forbid, undo } = await offlineTabs(w)
+      const first = json(server.field.value)
+      forbid()
+      if (hasOwnVoid) three.forbidden.change(count => count.increment())
+      three.field.change(later)
+      expect([await undo(), json(server.field.value)]).toEqual(['ok', first])
     }),
   )
 })

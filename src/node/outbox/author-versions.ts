@@ -25,6 +25,7 @@ import { emptyLog, type Log, logItems, logPush } from '../../core/collections/lo
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { authorOf } from '../../replica/settle'
+import { mayHideVoid, withLastWrites } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { dotsOf, type Entry } from './entry'
 
@@ -34,6 +35,8 @@ export interface Versions {
   readonly was: Delta<AnyCrdt>
   /** With the blank or the rebased form of each entry. */
   readonly now: Delta<AnyCrdt>
+  /** The last writes to plain registers in `was`, from the first void on. */
+  readonly lastWrites?: unknown
 }
 
 /** An entry as it was made, and in its settled form unless it is dropped. */
@@ -48,7 +51,7 @@ interface OwnVersions extends Versions {
 export interface Trail {
   readonly base: Delta<AnyCrdt>
   readonly steps: ReplicaMap<Log<Step>>
-  /** For each writer, the range from the first to the last step whose two forms differ. */
+  /** For each writer, the range from the first to the last step whose two forms differ, or that may hide void content from an undo. */
   readonly changed: CausalContext
   /** The dots that each author is known to have seen. */
   readonly seenBy: ReplicaMap<CausalContext>
@@ -81,36 +84,45 @@ export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry
   if (contextLeq(trail.changed, seen)) return shared
   if (contextsDisjoint(trail.changed, seen)) return { was: trail.base, now: trail.base }
   const own = getOf(trail.versions, authorOf(entry.delta))
-  let { was, now, counts } = own ?? { was: trail.base, now: trail.base, counts: emptyReplicaMap<number>() }
+  let {
+    was,
+    now,
+    counts,
+    lastWrites = type.bottom,
+  }: OwnVersions = own ?? { was: trail.base, now: trail.base, counts: emptyReplicaMap<number>() }
   for (const id of seen.ids) {
     let count = getOf(counts, id) ?? 0
     for (const [made, settled] of logItems(getOf(trail.steps, id) ?? emptyLog<Step>(), count)) {
       if (!contextLeq(dotsOf(made), seen)) break
+      const isSame = was === now && made === settled
       was = merge(type, was, made)
-      now = settled === undefined ? now : merge(type, now, settled)
+      now = isSame ? was : settled === undefined ? now : merge(type, now, settled)
+      lastWrites = withLastWrites(type, lastWrites, made.state)
       counts = setOf(counts, id, ++count)
     }
   }
-  return { was, now, counts }
+  return { was, now, counts, lastWrites }
 }
 
 export function withStep(
   type: AnyCrdt,
   trail: Trail,
-  shared: Versions,
+  shared: Versions & { readonly hasUndo: boolean },
   made: Entry,
   settled: Entry | undefined,
 ): Trail {
   const id = authorOf(made.delta)
   const own = versionsFor(type, trail, shared, made)
   const first = (getOf(trail.changed, id) ?? getOf(made.delta.seen, id))?.[0] as number
+  const isHarmless =
+    made.delta === settled?.delta &&
+    !(shared.hasUndo && mayHideVoid(type, made.delta.state, shared.was.state, shared.now.state))
   return {
     base: trail.base,
     steps: setOf(trail.steps, id, logPush(getOf(trail.steps, id) ?? emptyLog<Step>(), [made.delta, settled?.delta])),
-    changed:
-      made.delta === settled?.delta
-        ? trail.changed
-        : joinContexts(trail.changed, rangeContext(id, first, highestOf(made.delta.seen, id))),
+    changed: isHarmless
+      ? trail.changed
+      : joinContexts(trail.changed, rangeContext(id, first, highestOf(made.delta.seen, id))),
     seenBy: setOf(trail.seenBy, id, seenByAuthor(trail, made)),
     versions: 'counts' in own ? setOf(trail.versions, id, own) : trail.versions,
   }

@@ -35,8 +35,6 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends V
   readonly irreversible: CausalContext
   /** False if no undo can revert a change of this pass. */
   readonly hasUndo: boolean
-  /** With `hasUndo`, the last writes to plain registers from the first void on. */
-  readonly lastWrites?: unknown
   /** Only if the versions have missing dots: their ledger, and the join of the void changes as they were made. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
@@ -139,7 +137,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
     const own = authorsVersions(type, pass, made)
     if (own.was === own.now) return false
-    if (replacesVoidWrite(type, made.delta.state, lastWrites, voids)) return true
+    if (replacesVoidWrite(type, made.delta.state, own.lastWrites ?? type.bottom, voids)) return true
     const ownAfter = own.was === was ? after : merge(type, own.was, made.delta)
     const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
     return undoRevealsVoid(type, made.delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
@@ -147,8 +145,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   return {
     was: after,
     now: next,
-    trail:
-      isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), { was, now }, made, settled),
+    trail: isSame || !hasSeveralWriters ? undefined : withStep(type, trail ?? startTrail(now), pass, made, settled),
     hasSeveralWriters,
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,

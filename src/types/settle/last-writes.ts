@@ -6,12 +6,17 @@
 import { type CausalContext, hasSeen } from '../../core/clock/causal-context'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun } from '../dot-fun'
-import { hasParts, isDotStore, joinDeltas, mapParts } from './structure'
+import { hasParts, isDotStore, joinDeltas, mapParts, somePart } from './structure'
 
 const keepsOnlyWinner = (type: AnyCrdt): boolean => type.bottom === emptyDotFun() && !isDotStore(type)
 
 function writesIn(type: AnyCrdt, state: unknown): unknown {
   return keepsOnlyWinner(type) ? state : hasParts(type) ? mapParts(type, state, [], writesIn) : type.bottom
+}
+
+/** Returns true if a delta writes to such a register. */
+export function hasPlainWrites(type: AnyCrdt, delta: unknown): boolean {
+  return keepsOnlyWinner(type) || somePart(type, delta, [], hasPlainWrites)
 }
 
 /** Adds the writes of a delta to the last ones, which start as `type.bottom`. */
