@@ -334,6 +334,42 @@ test.each([false, true])(
   }),
 )
 
+test.each([
+  ['removes', (tags: AnyEdit) => tags.delete('kept')],
+  ['adds again', (tags: AnyEdit) => tags.add('kept')],
+])(
+  'a lost element returns although a change that %s was first accepted and then rejected',
+  story(true, async (w, _: string, edit: (tags: AnyEdit) => unknown) => {
+    let isReader = false
+    const authorize = (_: unknown, { name }: { name: string }) => ({ write: name === 'bob' && isReader ? [] : true })
+    const [disk, line, bobsLine] = [w.disk(), w.at.line(), w.at.line()]
+    const killed = await w.serve(schema, { disk, authorize })
+    const annsOptions = { disk: w.disk(), peers: [line] }
+    let ann = await w.open(schema, annsOptions)
+    const bob = await w.open(schema, { replica: 'bob', peers: [bobsLine] })
+    await w.pass(1000)
+    disk.delayMs = 5000
+    ann.transaction(of, ({ tags, total }) => [tags.add('kept'), total.increment()])
+    await w.pass(100)
+    const rejected = bob.transaction(of, ({ tags, title }) => [edit(tags), title.set('bob')])
+    // Bob must not learn that it was accepted.
+    killed.title.subscribe(title => title === 'bob' && bobsLine.cut())
+    expect(await w.until(() => ann.title.value === 'bob')).toBe(true)
+    line.cut()
+    w.crash(killed)
+    isReader = true
+    const server = await w.serve(schema, { authorize })
+    bobsLine.heal()
+    expect(await w.reached(rejected)).toBe('failed')
+    // Without its log, a client sends its state instead of the changes.
+    await w.wait(ann.close())
+    ann = await w.open(schema, annsOptions)
+    line.heal()
+    await w.pass(5000)
+    for (const store of [server, ann, bob]) expect([[...store.tags.value], store.total.value]).toEqual([['kept'], 1])
+  }),
+)
+
 test(
   'a first sync ends although the server loses a change that it had announced',
   story(true, async w => {
@@ -433,6 +469,43 @@ test(
     line.heal()
     expect(await w.reached(receipt)).toBe('ok')
     expect([...server.tags.value]).toEqual(['new'])
+  }),
+)
+
+test.each([
+  ['restores it through another tab', true],
+  ['follows that tab if the user may not restore it', false],
+])(
+  'a tab without a server connection has the only copy of lost content, and %s',
+  story(true, async (w, _: string, mayRestore: boolean) => {
+    let isAllowed = true
+    const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({
+      write: credentials || !isAllowed ? ['total'] : true,
+    })
+    const crashing = await w.serve(schema, { authorize })
+    const tabs = w.channel()
+    const first = await w.open(schema, { peers: [tabs, w.at.line()] })
+    const inner = await w.open(schema, { name: 'inner', peers: [tabs] })
+    await w.open(schema, { credentials: 'guest', peers: [w.at.line()] })
+    crashing.tags.change(tags => [tags.add('lost'), tags.add('removed')])
+    await w.pass(1000)
+    w.crash(first)
+    w.crash(crashing)
+    isAllowed = mayRestore
+    const server = await w.serve(schema, { authorize })
+    await w.pass(5000)
+    expect(w.warnings).toEqual([expect.stringContaining('tags may lack changes')])
+    const receipt = inner.tags.change(tags => tags.delete('removed'))
+    tabs.cut('inner')
+    const outer = await w.open(schema, { peers: [tabs, w.at.line()] })
+    await w.pass(1000)
+    tabs.heal('inner')
+    expect(await w.reached(receipt)).toBe(mayRestore ? 'ok' : 'failed')
+    await w.pass(1000)
+    for (const store of [server, outer, inner]) expect([...store.tags.value]).toEqual(mayRestore ? ['lost'] : [])
+    const events = w.events()
+    await w.pass(1000)
+    expect(w.events() - events).toBeLessThan(100)
   }),
 )
 

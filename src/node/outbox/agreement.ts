@@ -59,11 +59,19 @@ export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (s
   return [undefined, ...[...a.missing.keys(), ...b.missing.keys()].filter(field => !hasField(lacks, field))]
 }
 
+/** Returns true if the common dots of two versions differ at most in where they are missing. */
+export function haveSameHistory(a: Version, b: Version): boolean {
+  // Data with retired writers cannot be merged with data that still has them.
+  return (
+    haveSameVerdicts(a, b) &&
+    editionOf(a.seen) === editionOf(b.seen) &&
+    haveSameDisputes(a.ledger.voids, b.ledger.voids)
+  )
+}
+
 /** Returns true if two versions can be merged: their common dots have the same content in the fields outside `lacks`. */
 export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
-  // Data with retired writers cannot be merged with data that still has them.
-  if (!haveSameVerdicts(a, b) || editionOf(a.seen) !== editionOf(b.seen)) return false
-  if (!haveSameDisputes(a.ledger.voids, b.ledger.voids)) return false
+  if (!haveSameHistory(a, b)) return false
   const differing = listedFields(a.ledger, b.ledger, lacks)
     .map(field => [missingIn(a.ledger, field), missingIn(b.ledger, field)] as const)
     .filter(([ours, theirs]) => !sameContexts(ours, theirs))

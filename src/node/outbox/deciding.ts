@@ -6,7 +6,7 @@ import { decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './decid
 import { checkAtEdge } from './edge-check'
 import { compareWith, receiveFromEqual, receiveNotice } from './equal-servers'
 import { advanceHolds, repeatHolds } from './holds'
-import { receiveRepair, resumeRepairs } from './repair'
+import { receiveRepair, resumeRepairs, takeFields } from './repair'
 import type { Deciding } from './settings'
 
 export const deciding: Deciding = {
@@ -15,6 +15,7 @@ export const deciding: Deciding = {
   releaseVoids,
   receiveRepair,
   resumeRepairs,
+  takeFields,
   checkAtEdge,
   compareWith,
   receiveFromEqual,

@@ -45,6 +45,11 @@ export type Gain = FieldParts & { readonly next: unknown }
 export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
   subtractContexts(seen, missingIn(ledger, field))
 
+/** Returns true if an offer has dots in a field that a version lacks there. */
+export const hasNewDots = ({ replica, ledger }: Confirmed, offer: Offer, field: string): boolean =>
+  !hasField(offer.lacks, field) &&
+  !contextLeq(contextIn(offer.delta.seen, offer.ledger, field), contextIn(replica.seen, ledger, field))
+
 /** Joins each field with its own contexts, and returns those that change. With `isForced`, also those without new dots. */
 export function gainsOf(
   type: AnyCrdt,

@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { agree, joinLedgers, withoutHidden } from './agreement'
+import { agree, haveSameHistory, joinLedgers, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
@@ -226,7 +226,12 @@ export function passRepair(context: StepContext, settings: OutboxSettings, from:
   const ours = claimOf(context, settings[of])
   const delta = decode(type, repair.bytes, limitsFor(context, settings, from, of))
   const isOpen = followerOf(context, of).reset === undefined
-  if (!isOpen || !sameFields(lacks, ours.lacks) || !agree({ seen: delta.seen, ledger }, ours, lacks)) return
+  const theirs = { seen: delta.seen, ledger }
+  if (!isOpen || !sameFields(lacks, ours.lacks) || !haveSameHistory(theirs, ours)) return
+  if (!agree(theirs, ours, lacks)) {
+    settings.deciding().takeFields({ context, settings, from, of }, delta, ledger)
+    return
+  }
   const before = confirmedOf(context, of)
   const after = merge(type, before, delta)
   if (

@@ -48,7 +48,7 @@ import {
 import { startOver } from './direct-peers'
 import { dotsOf, type Entry } from './entry'
 import type { Confirmed, Gain, Offer } from './field-join'
-import { contextIn, gainsOf, withGains } from './field-join'
+import { contextIn, gainsOf, hasNewDots, withGains } from './field-join'
 import { adoptLedger, endLinks, replaceConfirmed } from './follow'
 import { hasEqualServers } from './holds'
 import { limitsFor, refuseForged } from './incoming'
@@ -253,10 +253,8 @@ function withAllowedGains(
 ): readonly [Confirmed, Reason[]] {
   const { type } = judging.settings[judging.of]
   const check = (some: readonly Gain[]) => {
-    const refused = {
-      names: new Set(gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))),
-      isInverse: false,
-    }
+    const names = new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))])
+    const refused = { names, isInverse: false }
     const next = withGains(type, held, offer, some, refused)
     // The limits measure the delta, and the rules compare the two versions.
     const state = some.reduce(
@@ -266,18 +264,32 @@ function withAllowedGains(
     const part = { ...offer.delta, state }
     return { next, problem: problemOf(judging, held.replica, next.replica, part, false) }
   }
-  const isDisputed = ({ name }: Gain): boolean => disputed.includes(name)
-  const whole = gains.some(isDisputed) ? undefined : check(gains)
+  // A disputed field may seem to gain nothing, because the void change has removed the lost content.
+  const refusals: Reason[] = [...new Set(disputed)]
+    .filter(name => hasNewDots(held, offer, name))
+    .map(name => ({ dots: emptyContext(), reason: otherVerdicts, data: [name] }))
+  const whole = refusals.length > 0 ? undefined : check(gains)
   if (whole && whole.problem === undefined) return [whole.next, []]
   const allowed: Gain[] = []
-  const refusals: Reason[] = []
-  for (const gain of gains) {
-    const problem = isDisputed(gain) ? { reason: otherVerdicts } : check([...allowed, gain]).problem
+  for (const gain of gains.filter(({ name }) => !disputed.includes(name))) {
+    const { problem } = check([...allowed, gain])
     if (problem === undefined) allowed.push(gain)
     else refusals.push({ dots: emptyContext(), reason: problem.reason, data: [gain.name] })
   }
   const { next } = check(allowed)
   return [hasTooManyWriters(judging, held, next) ? held : next, refusals]
+}
+
+/** Joins a neighbor's state field by field, if one of the two has missing dots. This follower then offers the result to its server. */
+export function takeFields(judging: Judging, delta: Delta<AnyCrdt>, ledger: Ledger): void {
+  const { context, settings, of } = judging
+  const { type } = settings[of]
+  const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
+  const offer = { delta, ledger, lacks: noFields }
+  const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
+  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return
+  refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
+  adopt(judging, held, next, delta)
 }
 
 /** Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not allowed. */
@@ -336,6 +348,7 @@ function adopt(
     subtractContexts(missingIn(before.ledger, field), missingIn(ledger, field)),
   )
   const { follower } = context.outbox[of]
+  const isServer = follower === undefined || context.outbox.decides
   if (follower !== undefined) adoptLedger(context, settings, of, ledger)
   else if (hasDots(voids) || !isSame) {
     setClass(context, of, { ledger, repaired: [lost, ...filled].reduce(joinContexts, context.outbox[of].repaired) })
@@ -350,18 +363,16 @@ function adopt(
     keepOwn(context, settings[of], merge(type, before.replica, news), news)
   } else if (follower === undefined) restartAuthority(context, settings, of, replica)
   else {
-    // An edge offers the result to its own server.
+    // A follower offers the result to its own server.
     endLinks(context, settings)
-    setFollower(context, of, {
-      unverified: joinContexts(follower.unverified, subtractContexts(replica.seen, before.replica.seen)),
-      isExact: false,
-    })
+    const taken = isServer ? subtractContexts(replica.seen, before.replica.seen) : emptyContext()
+    setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
     markDirty(context, settings[of], true)
     replaceConfirmed(context, settings[of], replica)
     rebuildShown(context, settings[of])
     arrange(context, settings)
   }
-  if (hasDots(lost)) warnOfLoss(context, ledger)
+  if (isServer && hasDots(lost)) warnOfLoss(context, ledger)
 }
 
 export function restartAuthority(

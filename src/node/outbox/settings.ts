@@ -83,6 +83,7 @@ export interface Deciding {
   receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
   receiveSubmit(judging: Judging, submit: Submit): void
   receiveRepair(judging: Judging, repair: Repair): void
+  takeFields(judging: Judging, delta: Delta<AnyCrdt>, ledger: Ledger): void
   checkAtEdge(judging: Judging, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
   readonly resumeRepairs: Step<[]>
