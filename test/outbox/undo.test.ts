@@ -21,6 +21,7 @@ import {
 import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { kinds } from './model/kinds'
 import { type AnyEdit, type Story, story } from './stories'
 
 const row = () => struct({ title: lwwRegister(''), votes: pnCounter(), note: text() })
@@ -189,6 +190,30 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
     }),
   )
 })
+
+test.each(['mvRegister', 'custom'] as const)(
+  'an undo of one of two conflicting values removes only that one, after a rejected undo had copied both: %s',
+  story(true, async (w, kind: 'mvRegister' | 'custom') => {
+    const schema = { forbidden: eventual(pnCounter()), field: eventual(kinds[kind].type(1) as never) }
+    const write = (word: string) => (edit: AnyEdit) => (edit.set ?? edit.say)(word)
+    const server = await w.serve(schema, { rules: rulesOf(schema, { forbidden: () => 'No' }) })
+    const line = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    const history = undoOf(ann, ['forbidden', 'field'], { groupMs: 0 })
+    ann.field.change(write('ann'))
+    server.field.change(write('server'))
+    await w.pass(1000)
+    line.cut()
+    ann.transaction('eventual', ({ forbidden, field }) => [forbidden.increment(), write('rejected')(field)])
+    history.undo()
+    const [receipt] = history.undo().receipts
+    const wanted = json(ann.field.value)
+    // Otherwise the changes would cancel each other, and be accepted.
+    ann.forbidden.change(count => count.increment())
+    line.heal()
+    expect([await w.reached(receipt!), json(server.field.value), wanted]).toEqual(['ok', wanted, '["server"]'])
+  }),
+)
 
 describe('an edit of a list item that a rejected undo had restored', () => {
   const item = struct({ title: lwwRegister(''), votes: resettableCounter(), note: text(), steps: list<string>() })

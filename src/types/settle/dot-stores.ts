@@ -18,10 +18,15 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
   // In `presence`, each writer's slot is a register of its own.
   if (type.hasSlots)
     return joinDeltas(type, delta, removeLive(returned.filter(({ id }) => delta.some(entry => entry.id === id))))
-  if (!replacesAll(type, delta, was, now)) return delta
-  const replacing = joinDeltas(type, delta, removeLive(returned))
-  if (type.isRegister || !accumulates(type, delta, replacing, was, now, own)) return replacing
-  return joinDeltas(type, delta, removeLive(originalsOf(onlyIn(was, now), returned)))
+  // An undo replaces only its own one of several conflicting values.
+  const rejected = onlyIn(was, now)
+  const left = without(rejected, delta)
+  const replaced = without(returned, originalsOf(left, returned))
+  if (replacesAll(type, delta, was, now)) {
+    const replacing = joinDeltas(type, delta, removeLive(replaced))
+    if (type.isRegister || !accumulates(type, delta, replacing, was, now, own)) return replacing
+  }
+  return joinDeltas(type, delta, removeLive(originalsOf(without(rejected, left), replaced)))
 }
 
 /** Returns one entry with the value of each copy. A rejected undo restores copies, and removing those means the originals. */
@@ -89,10 +94,7 @@ export function refills(type: AnyCrdt, delta: unknown, earlier: unknown): boolea
   return somePart(type, delta, [earlier], (child, part, [other]) => refills(child, part, other))
 }
 
-/**
- * Leaves out the removals of rejected entries. A blank does not name its entries, so a replica that receives such a
- * removal first would keep it forever.
- */
+/** Leaves out the removals of rejected entries, which no replica will have. */
 export function withoutVoid(delta: Store, was: Store, now: Store): Store {
   const kept = delta.some(entry => !isLive(entry)) ? without(delta, onlyIn(was, now)) : delta
   return kept.length === delta.length ? delta : kept.length === 0 ? emptyDotFun() : kept
