@@ -194,7 +194,7 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
 test.each(['mvRegister', 'custom'] as const)(
   'an undo of one of two conflicting values removes only that one, after a rejected undo had copied both: %s',
   story(true, async (w, kind: 'mvRegister' | 'custom') => {
-    const schema = { forbidden: eventual(pnCounter()), field: eventual(kinds[kind].type(1) as never) }
+    const schema = { forbidden: eventual(pnCounter()), field: eventual(kinds[kind]!.type(1) as never) }
     const write = (word: string) => (edit: AnyEdit) => (edit.set ?? edit.say)(word)
     const server = await w.serve(schema, { rules: rulesOf(schema, { forbidden: () => 'No' }) })
     const line = w.at.line()
