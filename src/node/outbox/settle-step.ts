@@ -87,14 +87,14 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
  * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created the same row
  * meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry stays until the verdict.
  *
- * An undo of a void change is void at once, unless it also reverts a change outside `decided`. Without the undo, a repeated removal
+ * An undo of a void change is void at once, unless it has a veto or also reverts a change outside `decided`. Without the undo, a repeated removal
  * would become empty, and could not take the place of that change if it is rejected too.
  */
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
   const form = rebased(type, pass, entry)
   if (typeof form !== 'string') return form
-  if (form === undoesVoid && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided))
-    return form
+  const isCertain = form === undoesVoid && !entry.isVetoed
+  if (isCertain && contextLeq(subtractContexts(entry.undoes as CausalContext, pass.voids), decided)) return form
   const { was, now } = authorsVersions(type, pass, entry)
   return {
     ...entry,

@@ -86,7 +86,8 @@ export function settleOutbox(
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
   // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
   const mustVeto = (entry: Entry): boolean =>
-    (refused !== undefined && !contextsDisjoint(entry.delta.ahead, refused.dots)) ||
+    (refused !== undefined &&
+      [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
     needsHidden(type, rejected, entry, lacks)
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
