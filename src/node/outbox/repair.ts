@@ -372,7 +372,9 @@ function adopt(
     rebuildShown(context, settings[of])
     arrange(context, settings)
   }
-  if (isServer && hasDots(lost)) warnOfLoss(context, ledger)
+  // A client with a `read` list does not show which fields are incomplete. A later repair may.
+  const namesMore = incompleteIn(ledger).some(field => !incompleteIn(before.ledger).includes(field))
+  if (isServer && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
 }
 
 export function restartAuthority(
@@ -385,8 +387,11 @@ export function restartAuthority(
   for (const name of context.outbox.contacts.keys()) startOver(context, settings, name)
 }
 
-function warnOfLoss(context: StepContext, { missing }: Ledger): void {
-  const fields = [...missing].flatMap(([name, dots]) => (hasDots(dots) ? [name] : []))
+const incompleteIn = ({ missing }: Ledger): string[] =>
+  [...missing].flatMap(([name, dots]) => (hasDots(dots) ? [name] : []))
+
+function warnOfLoss(context: StepContext, ledger: Ledger): void {
+  const fields = incompleteIn(ledger)
   const text = `Store: this server lost changes, and its clients have restored only a part of them. ${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may write there.`
   context.effects.push({ kind: 'warning', text })
 }

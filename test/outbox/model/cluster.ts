@@ -280,6 +280,8 @@ export class Cluster {
       },
       onRejected(rejection) {
         life.rejections.push(rejection.change?.operation)
+        const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
+        if (named) named.rejectedMs ??= world.now()
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
         history.count('onRejected')
       },

@@ -4,7 +4,7 @@
 import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
-import { hasEdge } from './schedule'
+import { hasEdge, serversOf } from './schedule'
 import { isBad } from './tokens'
 
 export class Facts {
@@ -168,7 +168,7 @@ export class Facts {
 
   /**
    * The exception "A restored server decides differently about a change": it had accepted another lost change to one of these fields,
-   * and has now rejected that for lack of permission.
+   * and has now rejected that for lack of permission. A single server must have warned.
    */
   sharesDisputedField(change: Change): boolean {
     const sharesField = (other: Change): boolean =>
@@ -177,8 +177,14 @@ export class Facts {
     const blocksRepair = (other: Change): boolean =>
       (sharesField(other) && this.isDisputed(other)) ||
       (this.isRevivedByBackup(other) && [...other.shownBy.keys()].some(({ isLast }) => isLast))
+    // Several servers refuse such a repair as a whole, and record no missing dots.
+    const isReported =
+      serversOf(this.schedule.topology).length > 1 ||
+      this.history.warnings.some(text => text.includes('may lack changes'))
     return (
-      this.lossesOf(change).length > 0 && this.history.changes.some(other => other !== change && blocksRepair(other))
+      isReported &&
+      this.lossesOf(change).length > 0 &&
+      this.history.changes.some(other => other !== change && blocksRepair(other))
     )
   }
 
@@ -194,16 +200,21 @@ export class Facts {
 
   /** Returns true if the server accepted a change, lost it, and then rejected it. */
   isDisputed(change: Change): boolean {
-    const failure = change.answers.find(({ kind }) => kind === 'failed')
+    // A tab that has crashed gets no answer, but another one reports the rejection.
+    const failedMs =
+      change.answers.find(({ kind }) => kind === 'failed')?.atMs ??
+      (change.isReportedDropped ? undefined : change.rejectedMs)
     const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
-    // A removal leaves no token that shows its acceptance. It counts if it was allowed until the loss, and the server has warned.
+    // A removal or a repeated add leaves no token that shows its acceptance. It counts if it was allowed until the loss, and the server has warned.
     const wasAllowed = (untilMs: number): boolean =>
-      change.effects.every(({ adds }) => adds.length === 0) &&
-      this.isAlwaysPermitted(change, change.life.user, untilMs) &&
+      change.effects.every(({ field, adds }) =>
+        adds.every(token => this.changesThat('adds', field, token)[0] !== change),
+      ) &&
+      this.isAlwaysPermitted(change, change.life.user, untilMs - 1) &&
       this.fieldsOf(change).some(field => this.isReportedIncomplete(field))
     return this.lossesOf(change).some(
-      ({ atMs }) => failure !== undefined && atMs <= failure.atMs && (wasAccepted || wasAllowed(atMs)),
+      ({ atMs }) => failedMs !== undefined && atMs <= failedMs && (wasAccepted || wasAllowed(atMs)),
     )
   }
 

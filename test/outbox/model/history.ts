@@ -55,6 +55,8 @@ export interface Change {
   isReportedLost?: boolean
   /** True once a receipt has said that the server refused it without a verdict. */
   isReportedDropped?: boolean
+  /** When `onRejected` first named it, in any tab. */
+  rejectedMs?: number
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean
