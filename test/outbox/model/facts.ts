@@ -100,7 +100,11 @@ export class Facts {
     const repeated = (change.reverts ?? []).flatMap(({ effects }) =>
       effects.flatMap(({ field, adds }) => adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])),
     )
-    return [...needed, ...repeated, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
+    // Behind an edge, an undo restores another user's rejected value even if a concurrent write then hides it.
+    const hidden = (hasEdge(this.schedule) ? (change.reverts ?? []) : [])
+      .flatMap(({ effects }) => effects.filter(({ field }) => this.traitsOf(field).isLww))
+      .flatMap(({ field, removes }) => removes.flatMap(token => creators.get(keyOf(field, token)) ?? []))
+    return [...needed, ...repeated, ...hidden, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
   }
 
   /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */
