@@ -1,6 +1,6 @@
 // A store cannot rebase a change in a field that it may no longer read. It asks for a void only where a rebase could matter.
 
-import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica } from 'meldkit'
+import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica, resettableCounter } from 'meldkit'
 import { expect, test } from 'vitest'
 import { fieldSet } from '../../src/node/field-set'
 import { needsHidden } from '../../src/node/outbox/settle'
@@ -10,6 +10,7 @@ const type = openStruct({
   tags: addWinsSet<string>(),
   total: pnCounter(),
   visits: pnCounter(),
+  score: resettableCounter(),
   title: mvRegister<string>(),
   owner: mvRegister<string>(),
 })
@@ -17,7 +18,7 @@ const [confirmed] = change(type, replica(type, 'ann'), all => {
   all.tags.add('old')
   all.owner.set('old')
 })
-const hidden = fieldSet(['tags', 'total', 'title', 'owner'])
+const hidden = fieldSet(['tags', 'total', 'score', 'title', 'owner'])
 
 type Recipe = (all: AnyEdit) => void
 
@@ -34,5 +35,14 @@ test.each<[string, Recipe, Recipe, boolean]>([
 ])('after a rejected change, a change of %s', (_, first, second, isVetoed) => {
   const [pending, rejected] = change(type, confirmed, first)
   const [, delta] = change(type, pending, second)
+  expect(needsHidden(type, rejected, { delta, undoes: undefined, isVoid: false }, hidden)).toBe(isVetoed)
+})
+
+test.each<[string, Recipe, boolean]>([
+  ['counts too', all => all.score.increment(), false],
+  ['resets the counter', all => all.score.reset(), true],
+])('after a rejected count, another tab %s', (_, second, isVetoed) => {
+  const [pending, rejected] = change(type, confirmed, all => all.score.increment())
+  const [, delta] = change(type, replica(type, 'ann~tab', pending), second)
   expect(needsHidden(type, rejected, { delta, undoes: undefined, isVoid: false }, hidden)).toBe(isVetoed)
 })

@@ -41,6 +41,10 @@ export function rebaseCounter(
 
 const isReset = (delta: CounterState): boolean => !everyReplica(delta, row => row.baseAt === 0)
 
+/** Returns true if a delta only counts, in rows that some rejected changes have not touched. It needs no rebase. */
+export const countsApart = (delta: CounterState, rejected: CounterState): boolean =>
+  !isReset(delta) && everyReplica(delta, (_, id) => getOf(rejected, id) === undefined)
+
 const baselinesOf = (state: CounterState): CounterState =>
   mapReplicas(state, ({ baseAt, baseSum }) => (baseAt > 0 ? makeRow(0, 0, baseAt, baseSum) : undefined))
 

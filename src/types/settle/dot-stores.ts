@@ -5,9 +5,11 @@
 import { type CausalContext, emptyContext, hasSeen } from '../../core/clock/causal-context'
 import { compareDots, type Dot } from '../../core/clock/dot'
 import type { AnyCrdt } from '../contract'
+import type { CounterState } from '../counter-rows'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
-import { cellOf, isDotStore, joinDeltas, somePart } from './structure'
+import { countsApart } from './counters'
+import { cellOf, isCounter, isDotStore, joinDeltas, somePart } from './structure'
 
 type Store = DotFun<unknown>
 
@@ -76,11 +78,13 @@ export function removesMissing(
 
 /**
  * Returns true if a delta can be rebased past some rejected changes without the rest of the state. That holds for a register, and for
- * a set or map of plain values, unless those changes have removed an entry where the delta writes.
+ * a set or map of plain values, unless those changes have removed an entry where the delta writes. It also holds for another
+ * writer's count.
  */
 export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): boolean {
   if (delta === type.bottom || rejected === type.bottom) return true
   if (isDotStore(type)) return (rejected as Store).every(isLive)
+  if (isCounter(type, delta)) return countsApart(delta as CounterState, rejected as CounterState)
   const cell = cellOf(type)
   if (cell === undefined || !isDotStore(cell)) return false
   return !somePart(type, delta, [rejected], (child, part, [other]) => !rebasesAlone(child, part, other))
