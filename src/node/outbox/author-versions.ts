@@ -78,6 +78,11 @@ function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
   return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
 }
 
+/** Returns true if some dots are among the changed steps, and the author of an entry saw none of them. */
+export function hasMissed(trail: Trail | undefined, entry: Entry, dots: CausalContext): boolean {
+  return trail !== undefined && contextLeq(dots, trail.changed) && contextsDisjoint(dots, seenByAuthor(trail, entry))
+}
+
 /** Returns `shared` if the author saw all changed steps. */
 export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry: Entry): Versions | OwnVersions {
   const seen = seenByAuthor(trail, entry)

@@ -29,6 +29,7 @@ import { writerIn } from '../replicated/class-data'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
+import { hasMissed } from './author-versions'
 import {
   addIrreversible,
   confirmedOf,
@@ -88,7 +89,7 @@ export function settleOutbox(
   const mustVeto = (entry: Entry): boolean =>
     (refused !== undefined &&
       [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
-    needsHidden(type, rejected, entry, lacks)
+    (needsHidden(type, rejected, entry, lacks) && !hasMissed(pass.trail, entry, dotsOf(rejected)))
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
