@@ -760,7 +760,7 @@ describe('initial content whose first edit the server has lost', () => {
       })
       const server = await w.serve(seeded, { rules, ...(isRelayed && { relay: w.relay().line() }) })
       line.heal()
-      await w.pass(60_000)
+      await w.pass(isRelayed ? 60_000 : 5000)
       expect(w.rejections).toEqual([])
       for (const store of [server, ann]) expect([store.stock.value, store.note.value]).toEqual([15, 'axb'])
     }),
@@ -787,10 +787,10 @@ describe('initial content whose first edit the server has lost', () => {
 
 describe.each(variants)('a lost change is rejected after its removal was accepted: %s', (_, of, schema, hasRoles) => {
   /** Bob's change reaches Ann, but neither the disk nor the relay. Ann removes its tag while the server is down. */
-  async function lose(w: Story) {
+  async function lose(w: Story, members: string[] = []) {
     let write: true | string[] = true
     const relay = w.relay()
-    const options = { members: [], disk: w.disk(), relay: relay.line(), authorize: () => ({ write }) }
+    const options = { members, disk: w.disk(), relay: relay.line(), authorize: () => ({ write }) }
     const crashing = await w.serve(schema, options)
     const [elsewhere, line] = [w.address(), w.at.line()]
     const toOther = elsewhere.line()
@@ -829,12 +829,13 @@ describe.each(variants)('a lost change is rejected after its removal was accepte
   }
 
   test.each([
-    ['is idle', false],
-    ['writes while it saves the void', true],
+    ['is idle', false, []],
+    ['is the only member', false, ['server']],
+    ['writes while it saves the void', true, []],
   ])(
     'the server stays readable if it %s',
-    story(hasRoles, async (w, _: string, isBusy: boolean) => {
-      const { ann, bob, line, removal, options } = await lose(w)
+    story(hasRoles, async (w, _: string, isBusy: boolean, members: string[]) => {
+      const { ann, bob, line, removal, options } = await lose(w, members)
       const server = await w.serve(schema, options)
       await w.pass(60_000)
       expect(await w.reached(removal)).toBe('ok')

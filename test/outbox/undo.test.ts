@@ -172,6 +172,7 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
       tabs[other].field.change(later)
       tabs.three.field.change(later)
       expect(await tabs.undo()).toBe('failed')
+      expect(json(tabs.server.field.value)).not.toContain('rejected')
     }),
   )
 

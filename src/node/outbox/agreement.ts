@@ -71,7 +71,11 @@ export function haveSameHistory(a: Version, b: Version): boolean {
 
 /** Returns true if two versions can be merged: their common dots have the same content in the fields outside `lacks`. */
 export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
-  if (!haveSameHistory(a, b)) return false
+  return haveSameHistory(a, b) && missSameDots(a, b, lacks)
+}
+
+/** Returns true if the same common dots are missing from two versions, in each field outside `lacks`. */
+export function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
   const differing = listedFields(a.ledger, b.ledger, lacks)
     .map(field => [missingIn(a.ledger, field), missingIn(b.ledger, field)] as const)
     .filter(([ours, theirs]) => !sameContexts(ours, theirs))

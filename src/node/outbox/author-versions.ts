@@ -39,6 +39,12 @@ export interface Versions {
   readonly lastWrites?: unknown
 }
 
+/** The versions with all entries of a pass. */
+export interface SharedVersions extends Versions {
+  /** False if no undo can revert a change of this pass. */
+  readonly hasUndo: boolean
+}
+
 /** An entry as it was made, and in its settled form unless it is dropped. */
 type Step = readonly [made: Delta<AnyCrdt>, settled: Delta<AnyCrdt> | undefined]
 
@@ -84,7 +90,7 @@ export function hasMissed(trail: Trail | undefined, entry: Entry, dots: CausalCo
 }
 
 /** Returns `shared` if the author saw all changed steps. */
-export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry: Entry): Versions | OwnVersions {
+export function versionsFor(type: AnyCrdt, trail: Trail, shared: SharedVersions, entry: Entry): Versions | OwnVersions {
   const seen = seenByAuthor(trail, entry)
   if (contextLeq(trail.changed, seen)) return shared
   if (contextsDisjoint(trail.changed, seen)) return { was: trail.base, now: trail.base }
@@ -102,7 +108,7 @@ export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry
       const isSame = was === now && made === settled
       was = merge(type, was, made)
       now = isSame ? was : settled === undefined ? now : merge(type, now, settled)
-      lastWrites = withLastWrites(type, lastWrites, made.state)
+      if (shared.hasUndo) lastWrites = withLastWrites(type, lastWrites, made.state)
       counts = setOf(counts, id, ++count)
     }
   }
@@ -112,7 +118,7 @@ export function versionsFor(type: AnyCrdt, trail: Trail, shared: Versions, entry
 export function withStep(
   type: AnyCrdt,
   trail: Trail,
-  shared: Versions & { readonly hasUndo: boolean },
+  shared: SharedVersions,
   made: Entry,
   settled: Entry | undefined,
 ): Trail {

@@ -51,19 +51,15 @@ export const hasNewDots = ({ replica, ledger }: Confirmed, offer: Offer, field: 
   !contextLeq(contextIn(offer.delta.seen, offer.ledger, field), contextIn(replica.seen, ledger, field))
 
 /** Joins each field with its own contexts, and returns those that change. With `isForced`, also those without new dots. */
-export function gainsOf(
-  type: AnyCrdt,
-  { replica, ledger }: Confirmed,
-  offer: Offer,
-  isForced = false,
-): readonly Gain[] {
+export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer, isForced = false): readonly Gain[] {
+  const { replica, ledger } = held
   const { delta } = offer
   return fieldsAcross(type, replica.state, delta.state).flatMap(field => {
+    if (isForced ? hasField(offer.lacks, field.name) : !hasNewDots(held, offer, field.name)) return []
     const [ours, theirs] = [
       contextIn(replica.seen, ledger, field.name),
       contextIn(delta.seen, offer.ledger, field.name),
     ]
-    if (hasField(offer.lacks, field.name) || (!isForced && contextLeq(theirs, ours))) return []
     const next: unknown = field.type.join(
       field.parts[0],
       field.parts[1],

@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { agree, haveSameHistory, joinLedgers, withoutHidden } from './agreement'
+import { haveSameHistory, joinLedgers, missSameDots, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
@@ -228,7 +228,7 @@ export function passRepair(context: StepContext, settings: OutboxSettings, from:
   const isOpen = followerOf(context, of).reset === undefined
   const theirs = { seen: delta.seen, ledger }
   if (!isOpen || !sameFields(lacks, ours.lacks) || !haveSameHistory(theirs, ours)) return
-  if (!agree(theirs, ours, lacks)) {
+  if (!missSameDots(theirs, ours, lacks)) {
     settings.deciding().takeFields({ context, settings, from, of }, delta, ledger)
     return
   }

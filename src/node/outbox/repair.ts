@@ -348,7 +348,7 @@ function adopt(
     subtractContexts(missingIn(before.ledger, field), missingIn(ledger, field)),
   )
   const { follower } = context.outbox[of]
-  const isServer = follower === undefined || context.outbox.decides
+  const checksChanges = follower === undefined || context.outbox.decides
   if (follower !== undefined) adoptLedger(context, settings, of, ledger)
   else if (hasDots(voids) || !isSame) {
     setClass(context, of, { ledger, repaired: [lost, ...filled].reduce(joinContexts, context.outbox[of].repaired) })
@@ -365,7 +365,7 @@ function adopt(
   else {
     // A follower offers the result to its own server.
     endLinks(context, settings)
-    const taken = isServer ? subtractContexts(replica.seen, before.replica.seen) : emptyContext()
+    const taken = checksChanges ? subtractContexts(replica.seen, before.replica.seen) : emptyContext()
     setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
     markDirty(context, settings[of], true)
     replaceConfirmed(context, settings[of], replica)
@@ -373,8 +373,9 @@ function adopt(
     arrange(context, settings)
   }
   // A client with a `read` list does not show which fields are incomplete. A later repair may.
-  const namesMore = incompleteIn(ledger).some(field => !incompleteIn(before.ledger).includes(field))
-  if (isServer && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
+  const named = incompleteIn(before.ledger)
+  const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
+  if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
 }
 
 export function restartAuthority(

@@ -20,11 +20,11 @@ import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../replic
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
 import { fieldsAcross } from '../sync/leaf-fields'
-import { startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
+import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, type Entry } from './entry'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 
-export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends Versions {
+export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
   readonly now: Version
   /** Undefined while both versions are the same, and without `hasSeveralWriters`. */
   readonly trail: Trail | undefined
@@ -33,8 +33,6 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends V
   readonly voids: CausalContext
   /** The changes of this pass whose undo would bring back a void change. */
   readonly irreversible: CausalContext
-  /** False if no undo can revert a change of this pass. */
-  readonly hasUndo: boolean
   /** Only if the versions have missing dots: their ledger, and the join of the void changes as they were made. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }

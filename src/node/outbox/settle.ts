@@ -81,6 +81,8 @@ export function settleOutbox(
   const found: Reason[] = []
   let pass = withLoss(type, startPass(start, ledger.voids, open), baseLedger)
   let outbox = emptyOutbox(endOf(before))
+  // The rejected changes in hidden fields, and their join.
+  const hidden: Delta<AnyCrdt>[] = []
   let rejected = emptyDelta(type)
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
@@ -89,7 +91,8 @@ export function settleOutbox(
   const mustVeto = (entry: Entry): boolean =>
     (refused !== undefined &&
       [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
-    (needsHidden(type, rejected, entry, lacks) && !hasMissed(pass.trail, entry, dotsOf(rejected)))
+    (needsHidden(type, rejected, entry, lacks) &&
+      hidden.some(each => !hasMissed(pass.trail, entry, dotsOf(each)) && needsHidden(type, each, entry, lacks)))
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -111,7 +114,10 @@ export function settleOutbox(
     if (settled?.isVetoed) addIrreversible(context, of, dots)
     if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
     if (typeof form !== 'string' || entry.isVoid) continue
-    if (!isEmpty(lacks)) rejected = merge(type, rejected, entry.delta)
+    if (!isEmpty(lacks) && namesHeld(type, entry.delta.state).some(name => hasField(lacks, name))) {
+      hidden.push(entry.delta)
+      rejected = merge(type, rejected, entry.delta)
+    }
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
     if (!isDropped && !known.has(keyOf(dots))) found.push(reason)
     if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
@@ -140,6 +146,7 @@ export function settleOutbox(
 
 /** Adds each seed to the first edit of its field. Otherwise that edit would replace the initial content. */
 function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly Seed[]): readonly Entry[] {
+  if (seeds.length === 0) return entries
   let left = seeds
   return entries.map(entry => {
     const omitted = left.filter(seed => omitsSeed(entry.delta, seed))

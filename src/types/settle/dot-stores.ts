@@ -24,7 +24,7 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
   const rejected = onlyIn(was, now)
   const left = without(rejected, delta)
   const replaced = without(returned, originalsOf(left, returned))
-  if (replacesAll(type, delta, was, now)) {
+  if (replacesAll(type, delta, was, rejected.length, left.length)) {
     const replacing = joinDeltas(type, delta, removeLive(replaced))
     if (type.isRegister || !accumulates(type, delta, replacing, was, now, own)) return replacing
   }
@@ -109,13 +109,13 @@ export function withoutVoid(delta: Store, was: Store, now: Store): Store {
  *
  * An entry that it leaves may be concurrent. Then the entries of rejected changes tell. In a register one is enough, since
  * others may come from another tab.
+ *
+ * @param rejected The number of live entries of rejected changes. The delta keeps `left` of them.
  */
-function replacesAll(type: AnyCrdt, delta: Store, was: Store, now: Store): boolean {
+function replacesAll(type: AnyCrdt, delta: Store, was: Store, rejected: number, left: number): boolean {
   const removed = delta.filter(entry => !isLive(entry))
   if (without(liveEntries(was), removed).length === 0) return true
-  const rejected = onlyIn(was, now)
-  const left = without(rejected, removed).length
-  return left < rejected.length && (left === 0 || type.isRegister === true)
+  return left < rejected && (left === 0 || type.isRegister === true)
 }
 
 /** Returns the entries that are live in `store` and not in `other`. */
