@@ -215,6 +215,25 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'a server on a relay engine refuses the changes of ten earlier sessions of a reader at once',
+    story(hasRoles, async w => {
+      const server = await w.serve(schema, { relay: w.relay().line(), authorize: () => ({ write: [] }) })
+      const [line, disk] = [w.at.line(), w.disk()]
+      line.cut()
+      for (let session = 0; session < 10; session++) {
+        const earlier = await w.open(schema, { replica: `session${session}`, disk, peers: [line] })
+        earlier.total.change(total => total.increment())
+        await w.close(earlier)
+      }
+      line.heal()
+      const client = await w.open(schema, { replica: 'last', disk, peers: [line] })
+      await w.pass(5000)
+      const results = [server.total.value, client.total.value, client.status().server.pending, w.rejections.length]
+      expect(results).toEqual([0, 0, 0, 10])
+    }),
+  )
+
+  test(
     'a client of two servers on a relay submits a change again that both lack, also if it has a read list',
     story(hasRoles, async w => {
       const [stream, disk, atA, atB] = [w.relay(), w.disk(), w.address(), w.address()]

@@ -21,7 +21,7 @@ import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica } from '../../replica/replica'
-import { refills } from '../../replica/settle'
+import { authorOf, refills } from '../../replica/settle'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { note } from '../effects'
 import type { DataClass } from '../node-message'
@@ -34,7 +34,7 @@ import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
 import { rewriteName } from './agreement'
 import { isCostly } from './author-versions'
-import { mayVoid, problemOf, safeBlank, withFittingStamps } from './checks'
+import { mayVoid, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import { addVoids, contactOf, keepReasons, post, reasonsMax, setClass, setLink } from './context'
 import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
@@ -48,7 +48,7 @@ import { fillEntries } from './repair'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
-import { advanced, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
+import { advanced, isIn, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
 import { publishVoids } from './source'
 import type { Checked, Parked, Waiting } from './state'
 
@@ -227,9 +227,24 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
   } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, entries.slice(at))
   else if (typeof stop === 'object') {
     setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-    post(context, from, { kind: 'drop', of, reason: stop })
+    post(context, from, { kind: 'drop', of, reason: dropOfAll(judging, made, entries.slice(at)) ?? stop })
   } else if (stop !== undefined) askAgain(judging)
   else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
+}
+
+/**
+ * Returns one drop for several writers, if the sender may write nothing. It names the next entry of each. Otherwise each writer would
+ * take a round of its own, which lasts seconds on a relay engine.
+ */
+function dropOfAll(judging: Judging, { pass }: Decisions, entries: readonly Entry[]): Reason | undefined {
+  const reason = permissionProblem(judging, [])
+  if (reason === undefined) return undefined
+  const open = entries.filter(({ delta }) => contextsDisjoint(dotsOf(delta), pass.now.seen))
+  const firsts = new Map(open.reverse().map(entry => [authorOf(entry.delta), entry]))
+  const dots = [...firsts.values()]
+    .filter(entry => !mayVoid(judging, entry) && !isIn(pass.voids, entry))
+    .reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  return countReplicas(dots) > 1 ? { dots, reason, data: [] } : undefined
 }
 
 /** An entry in its rebased form, and the versions after it. */

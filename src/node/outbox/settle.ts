@@ -10,11 +10,11 @@ import {
   emptyContext,
   highestOf,
   joinContexts,
-  rangeContext,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import { replicaIdParts } from '../../core/clock/replica-id'
+import { mapReplicas } from '../../core/clock/replica-map'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'
@@ -210,7 +210,7 @@ export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: 
 const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
 
 /**
- * Removes an entry that the authority neither accepts nor voids. A store with a server of its own may have other permissions than its
+ * Removes entries that the authority neither accepts nor voids. A store with a server of its own may have other permissions than its
  * neighbors, so among them it believes only the author.
  */
 export function dropEntry(
@@ -220,19 +220,22 @@ export function dropEntry(
   { of, reason }: BodyOf<'drop'>,
 ): void {
   const { upstream, hasMetServer } = context.outbox
-  const [writer, first] = [reason.dots.ids[0], reason.dots.values[0]?.[0]]
-  if (writer === undefined || first === undefined) return
+  const writers = reason.dots.ids
+  if (writers.length === 0) return
   const isOnlyRoute =
     isServer(context.outbox, contactOf(context, from)) || !(settings.options.dials > 0 || hasMetServer)
-  if (!(from === upstream && isOnlyRoute) && replicaIdParts(writer).name !== from) return
+  if (!(from === upstream && isOnlyRoute) && writers.some(id => replicaIdParts(id).name !== from)) return
   const { outbox, doubtful, shown } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
   const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
   // Its dots stay unused, so its writer ends here. The sender may write nothing, so the later entries are forbidden too.
-  const dots = commonDots(outbox.dots, isLost ? reason.dots : rangeContext(writer, first, counterMax))
+  const dots = commonDots(
+    outbox.dots,
+    isLost ? reason.dots : mapReplicas(reason.dots, runs => [runs[0] as number, counterMax]),
+  )
   setLink(context, from, of, { next: undefined })
   if (!hasDots(dots)) return
-  const id = writer === shown.id ? writerIn(context, of, lifeIn(context.moment)) : shown.id
+  const id = writers.includes(shown.id) ? writerIn(context, of, lifeIn(context.moment)) : shown.id
   if (of === 'causal') context.past = emptyContext()
   setFollower(context, of, { doubtful: joinContexts(doubtful, dots), shown: replicaOf(id, shown, shown.log) })
   settleOutbox(context, settings, of, undefined, { ...reason, dots })
