@@ -9,7 +9,7 @@ import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
-import { type Change, type History, type Life, rolesOf } from './history'
+import { type Change, type History, type Life, otherVerdicts, rolesOf } from './history'
 import { kinds } from './kinds'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, serversOf } from './schedule'
@@ -282,8 +282,10 @@ export class Cluster {
         life.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
         if (named) named.rejectedMs ??= world.now()
+        if (named) named.rejectedFor ??= rejection.reason
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
         history.count('onRejected')
+        if (rejection.reason.includes('has since decided differently')) history.count(otherVerdicts)
       },
       onError(error) {
         // A tab that closes without the disk reports the changes that it could not save.

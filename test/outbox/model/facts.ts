@@ -1,7 +1,7 @@
 // What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
 // it.
 
-import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, rolesOf } from './history'
+import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, serversOf } from './schedule'
@@ -180,7 +180,8 @@ export class Facts {
     // If it now accepts what it had rejected, no field can be restored.
     const blocksRepair = (other: Change): boolean =>
       (sharesField(other) && this.isDisputed(other)) ||
-      (this.isRevivedByBackup(other) && [...other.shownBy.keys()].some(({ isLast }) => isLast))
+      (this.isRevivedByBackup(other) &&
+        (this.history.statistics.has(otherVerdicts) || [...other.shownBy.keys()].some(({ isLast }) => isLast)))
     // Several servers refuse such a repair as a whole, and record no missing dots.
     const isReported =
       serversOf(this.schedule.topology).length > 1 ||
@@ -227,6 +228,14 @@ export class Facts {
     const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
     return this.schedule.topology === 'relay' && hasWaited && isRestricted
+  }
+
+  /** Returns true if a user has connections both to an edge and to its server, at any time. */
+  mayBypassEdge(user: string): boolean {
+    const { steps, users } = this.schedule
+    const home = users[0]!.name === user ? 'server' : 'server2'
+    const moves = steps.flatMap(step => (step.do === 'move' && step.by.startsWith(user) ? step.to : []))
+    return hasEdge(this.schedule) && moves.some(server => server !== home)
   }
 
   /** Returns true if a server has warned that a field may lack changes. */

@@ -55,8 +55,9 @@ export interface Change {
   isReportedLost?: boolean
   /** True once a receipt has said that the server refused it without a verdict. */
   isReportedDropped?: boolean
-  /** When `onRejected` first named it, in any tab. */
+  /** When `onRejected` first named it, in any tab, and with which reason. */
   rejectedMs?: number
+  rejectedFor?: string
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean
@@ -119,6 +120,9 @@ export interface History {
   readonly count: (what: string) => void
   readonly find: (kind: Finding['kind'], text: string) => void
 }
+
+/** Counts the calls of `onRejected` for a repair that disagrees with the server about a change. */
+export const otherVerdicts = 'repair refused for other verdicts'
 
 export const keyOf = (field: string, token: string): string => `${field} ${token}`
 

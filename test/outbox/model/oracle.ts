@@ -128,12 +128,14 @@ class Oracle {
     if (calls > 1 && facts.lossesOf(change).length === 0)
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
-    const namesLoss = failure.reason.includes('that the server has lost')
+    // Only the tab that submitted the change may know the reason.
+    const namesLoss = [failure.reason, change.rejectedFor].some(reason => reason?.includes('that the server has lost'))
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
+    else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
@@ -157,6 +159,22 @@ class Oracle {
     )
   }
 
+  /** The exception "A client of an edge server reaches the central one directly, and passes on another user's provisional change". */
+  private editsRefused({ effects, life, atMs }: Change, failedMs: number): boolean {
+    const { facts, history } = this
+    const mayBeRefused = (creator: Change | undefined): boolean =>
+      creator !== undefined &&
+      creator.life.user !== life.user &&
+      !creator.answers.some(answer => answer.level === 'all' && answer.atMs < atMs) &&
+      (!this.isSure(creator) || !facts.isAlwaysPermitted(creator, life.user, failedMs))
+    return (
+      facts.mayBypassEdge(life.user) &&
+      effects.some(({ field, removes, touches }) =>
+        [...removes, ...touches].some(token => mayBeRefused(history.creators.get(keyOf(field, token)))),
+      )
+    )
+  }
+
   /** The exception "Pending edits of the lost content are rejected", for content that no client has restored. */
   private editsMissing({ effects }: Change): boolean {
     const { facts, history } = this
@@ -172,13 +190,15 @@ class Oracle {
   private followsLostEdit({ effects, number, life }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const lost = history.changes.filter(other => other.number < number && facts.lossesOf(other).length > 0)
-    return effects.some(({ field, adds, touches }) => {
+    return effects.some(({ field, adds, removes, touches }) => {
       const isRelated = (other: Effect): boolean =>
         other.touches.some(token => touches.includes(token)) ||
-        other.adds.some(token => adds.includes(token)) ||
+        other.adds.some(token => adds.includes(token) || removes.includes(token)) ||
         (facts.isSequence(field) && other.adds.length > 0)
+      // The server cannot name a field that no client has shown it. The receipt of the lost change then reports the loss.
       const wasMissing = (other: Change): boolean =>
-        (!this.isSure(other) && facts.isReportedIncomplete(field)) || facts.isRepairRefused(other, life.user, failedMs)
+        (!this.isSure(other) && (facts.isReportedIncomplete(field) || other.isReportedLost === true)) ||
+        facts.isRepairRefused(other, life.user, failedMs)
       return lost.some(
         other => wasMissing(other) && other.effects.some(each => each.field === field && isRelated(each)),
       )
