@@ -9,7 +9,7 @@ import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
-import { type Change, type History, type Life, otherVerdicts, rolesOf } from './history'
+import { type Change, type History, type Life, rolesOf } from './history'
 import { kinds } from './kinds'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, serversOf } from './schedule'
@@ -285,7 +285,6 @@ export class Cluster {
         if (named) named.rejectedFor ??= rejection.reason
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
         history.count('onRejected')
-        if (rejection.reason.includes('has since decided differently')) history.count(otherVerdicts)
       },
       onError(error) {
         // A tab that closes without the disk reports the changes that it could not save.

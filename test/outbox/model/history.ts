@@ -121,7 +121,7 @@ export interface History {
   readonly find: (kind: Finding['kind'], text: string) => void
 }
 
-/** Counts the calls of `onRejected` for a repair that disagrees with the server about a change. */
+/** Counts the answers to a repair that disagrees with the server about a change. */
 export const otherVerdicts = 'repair refused for other verdicts'
 
 export const keyOf = (field: string, token: string): string => `${field} ${token}`

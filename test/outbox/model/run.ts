@@ -6,7 +6,17 @@ import type { Disk } from '../world/disk'
 import { inWorld, type World } from '../world/world'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
-import { changeText, type Finding, type History, keyOf, mayRead, mayWrite, newHistory, rolesOf } from './history'
+import {
+  changeText,
+  type Finding,
+  type History,
+  keyOf,
+  mayRead,
+  mayWrite,
+  newHistory,
+  otherVerdicts,
+  rolesOf,
+} from './history'
 import { judge } from './oracle'
 import type { Field, Schedule, Step } from './schedule'
 import { hasEdge, serversOf } from './schedule'
@@ -168,7 +178,9 @@ class Run {
   private checkFrame(user: string, frame: Uint8Array): void {
     const { history, schedule, world } = this
     const arrivedMs = world.now()
-    for (const [token] of Buffer.from(frame).toString('latin1').matchAll(tokenPattern)) {
+    const text = Buffer.from(frame).toString('latin1')
+    if (text.includes('has since decided differently')) history.count(otherVerdicts)
+    for (const [token] of text.matchAll(tokenPattern)) {
       const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
       if (token === initialToken || field === undefined) continue
       if (history.creators.get(keyOf(field, token))!.life.user === user) continue
