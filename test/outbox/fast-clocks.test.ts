@@ -195,6 +195,29 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     }),
   )
 
+  test(
+    'a client agrees with the server about a redo of a fast write, after it has corrected its clock',
+    story(true, async w => {
+      const server = await w.serve(schema)
+      const fast = await w.open(schema, { name: 'fast', peers: [w.at.line()], aheadMs })
+      const line = w.at.line()
+      const other = await w.open(schema, { peers: [line] })
+      const history = undoOf(fast, ['title'], { groupMs: 0 })
+      await w.reached(other.title.change(title => title.set('first')))
+      await w.pass(1000)
+      line.cut()
+      fast.title.change(title => title.set('fast'))
+      history.undo()
+      await w.pass(1000)
+      other.title.change(title => title.set('other'))
+      line.heal()
+      await w.pass(5000)
+      history.redo()
+      await w.pass(2000)
+      expect([server, fast, other].map(({ title }) => title.value)).toEqual(Array(3).fill('other'))
+    }),
+  )
+
   test.each(['crash', 'restored backup'])(
     'all agree on the last writer if a %s makes the server lower a stamp twice',
     story(true, async (w, fault: string) => {

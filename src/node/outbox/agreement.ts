@@ -12,7 +12,7 @@ import {
 } from '../../core/clock/causal-context'
 import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
-import { commonDots, hasDots, type Ledger, ledgerOf, missingIn } from './ledger'
+import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingIn } from './ledger'
 import type { Claim } from './messages'
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
@@ -37,15 +37,9 @@ export function haveSameDisputes(a: CausalContext, b: CausalContext): boolean {
   return disputesIn(a) === disputesIn(b)
 }
 
-/**
- * An authority counts the changes that it rebases or restamps, as voids of this name. If it loses such a change, it may give the same
- * dots another content the second time.
- */
-export const rewriteName = '~rewritten'
-
 /** Returns true if a follower has received a rewritten change that its upstream does not know of. */
 export function hasLostRewrite(follower: Ledger, upstream: Ledger): boolean {
-  return subtractContexts(follower.voids, upstream.voids).ids.some(id => id.startsWith(`${rewriteName}#`))
+  return hasRewrite(subtractContexts(follower.voids, upstream.voids))
 }
 
 /** Returns true if two ledgers have the same missing dots in each field. */

@@ -37,7 +37,7 @@ import {
   setFollower,
   setOutbox,
 } from './context'
-import { emptyLedger, hasDots, type Ledger, missingAnywhere } from './ledger'
+import { emptyLedger, hasDots, hasRewrite, type Ledger, missingAnywhere } from './ledger'
 import type { BodyOf, Claim, Verdict } from './messages'
 import type { OutboxSettings } from './settings'
 import { newLink } from './state'
@@ -69,10 +69,6 @@ export function endLink(context: StepContext, settings: OutboxSettings, name: st
     post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
   if (source !== undefined || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
-  // The authority may decide about submitted entries while this store does not listen.
-  for (const of of classes)
-    if (isServer(context.outbox, contact) && contact[of].count > 0 && followerOf(context, of).hasPending)
-      setFollower(context, of, { isExact: false })
   const restarted = (of: DataClass) => ({
     ...contact[of],
     next: undefined,
@@ -80,8 +76,13 @@ export function endLink(context: StepContext, settings: OutboxSettings, name: st
     awaits: newLink.awaits,
     accepted: emptyContext(),
   })
-  const links = { eventual: restarted('eventual'), causal: restarted('causal') }
-  setContact(context, name, { source: undefined, isSink: false, queue: [], ...links })
+  setContact(context, name, {
+    source: undefined,
+    isSink: false,
+    queue: [],
+    eventual: restarted('eventual'),
+    causal: restarted('causal'),
+  })
 }
 
 export function endLinks(context: StepContext, settings: OutboxSettings): void {
@@ -200,7 +201,7 @@ export function receiveAnswer(
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {
   const { ledger, lacks, isEmpty, reasons } = verdict
   const { reset, unverified } = followerOf(context, of)
-  if (reasons.length > 0) keepReasons(context, of, reasons)
+  keepReasons(context, of, reasons)
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
     return
@@ -223,9 +224,10 @@ export function adoptLedger(context: StepContext, settings: OutboxSettings, of: 
     return
   setClass(context, of, { ledger })
   markDirty(context, settings[of], true)
-  const { outbox } = followerOf(context, of)
+  const { outbox, hasPending } = followerOf(context, of)
   if (!contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids))
     settings.settling().settleOutbox(context, settings, of)
   const news = subtractContexts(ledger.voids, before.voids)
+  if (hasPending && hasRewrite(news)) setFollower(context, of, { isExact: false })
   if (hasDots(news) && context.outbox.contacts.size > 1) settings.serving().publishVoids(context, of, news)
 }

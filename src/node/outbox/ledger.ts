@@ -79,3 +79,11 @@ export function readLedger(head: ByteReader): Ledger {
     ? { voids, missing, missingElsewhere }
     : emptyLedger
 }
+
+/**
+ * An authority counts the changes that it rebases or restamps, as voids of this name. If it loses such a change, it may give the same
+ * dots another content the second time.
+ */
+export const rewriteName = '~rewritten'
+
+export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(`${rewriteName}#`))

@@ -23,7 +23,7 @@ export function receiveVoids(
   // An edge knows better than its server why it has vetoed an entry.
   const vetoes = context.outbox.isEdge ? context.outbox[of].reasons : []
   const news = reasons.filter(({ dots }) => !vetoes.some(veto => sameContexts(veto.dots, dots)))
-  if (news.length > 0) keepReasons(context, of, news)
+  keepReasons(context, of, news)
   if (reset === undefined) adoptLedger(context, settings, of, ledger)
   else setFollower(context, of, { reset: { ...reset, ledger } })
   return true

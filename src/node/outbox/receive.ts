@@ -119,6 +119,5 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
   else if (body.kind === 'clock' && isUpstream) {
     for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
     context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
-    for (const of of classes) if (followerOf(context, of).hasPending) setFollower(context, of, { isExact: false })
   } else if (contact.hello?.role !== 'authority') settings.serving().receiveAsNeighbor(context, settings, from, body)
 }

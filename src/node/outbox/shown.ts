@@ -37,7 +37,6 @@ export function startFollower(
 ): void {
   const { of } = settings
   const shown = context[of].sync.replica
-  const [durable, noted] = [emptyContext(), emptyContext()]
   const isExact = !hasDots(outbox.dots)
   setClass(context, of, {
     follower: {
@@ -45,14 +44,14 @@ export function startFollower(
       outbox,
       hasPending: false,
       isExact,
-      durable,
+      durable: emptyContext(),
       savedBy: [],
       wanted: emptyContext(),
       provisional,
       unverified: unverified ?? shown.seen,
       doubtful,
       reset: undefined,
-      noted,
+      noted: emptyContext(),
       reported: emptyContext(),
     },
   })

@@ -127,11 +127,15 @@ export class Facts {
     )
   }
 
-  /** The limit "A fast clock wins conflicts": an undo restored the token under a stamp that lost, and the server has replaced it. */
+  /**
+   * The limit "A fast clock wins conflicts": the server has lowered the stamp of a restored value. Either that value is the token, or it
+   * had only outranked the token, which another store wrote.
+   */
   mayPickOtherWinner({ reverts, life }: Change, field: string, token: string): boolean {
     const isFast = this.schedule.users.some(({ name, aheadMs }) => name === life.user && aheadMs > 0)
     const isRepeated = this.changesThat('adds', field, token).length > 1
-    return isFast && isRepeated && reverts !== undefined && this.traitsOf(field).isLww === true
+    const isOfOther = this.history.creators.get(keyOf(field, token))?.life !== life
+    return isFast && (isRepeated || isOfOther) && reverts !== undefined && this.traitsOf(field).isLww === true
   }
 
   /** Returns the users whose devices kept the change to the end. */
