@@ -104,7 +104,23 @@ export class Facts {
     const hidden = (hasEdge(this.schedule) ? (change.reverts ?? []) : [])
       .flatMap(({ effects }) => effects.filter(({ field }) => this.traitsOf(field).isLww))
       .flatMap(({ field, removes }) => removes.flatMap(token => creators.get(keyOf(field, token)) ?? []))
-    return [...needed, ...repeated, ...hidden, ...(change.reverts ?? [])].filter(cause => cause.number < change.number)
+    // The undo of such a write also restores the writes that had lost to that value.
+    const losers = (change.reverts ?? []).flatMap(reverted =>
+      reverted.effects
+        .filter(
+          ({ field, adds }) =>
+            this.traitsOf(field).isLww && adds.some(token => creators.get(keyOf(field, token)) !== reverted),
+        )
+        .flatMap(({ field }) =>
+          changes.filter(
+            other => other.number < reverted.number && other.effects.some(effect => effect.field === field),
+          ),
+        )
+        .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule)),
+    )
+    return [...needed, ...repeated, ...losers, ...hidden, ...(change.reverts ?? [])].filter(
+      cause => cause.number < change.number,
+    )
   }
 
   /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */
