@@ -276,7 +276,10 @@ export class Facts {
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */
-  mayBeDropped({ life, atMs, operation }: Change): boolean {
+  mayBeDropped({ life, operation }: Change): boolean {
+    // A drop ends the writer, so it also takes the changes that were made after the user had gained permissions.
+    const writer = operation.slice(0, operation.lastIndexOf('/') + 1)
+    const { atMs } = this.history.changes.find(other => other.operation.startsWith(writer))!
     const isReader = ({ write }: Role): boolean => write?.every(field => field === 'later') === true
     const { isNamed } = this.schedule.users.find(({ name }) => name === life.user)!
     // A tab that waits for the storage adds a suffix to the name.
