@@ -371,6 +371,39 @@ test.each([
 )
 
 test(
+  'lost changes that were accepted only together are restored together',
+  story(true, async w => {
+    const options = {
+      rules: rulesOf(schema, { note: ({ after }) => !after.includes('bad') || 'No bad words' }),
+      authorize: (_: unknown, { name }: { name: string }) =>
+        name === 'guest' ? { read: ['total'], write: ['total'] } : { write: true },
+    }
+    const crashing = await w.serve(schema, options)
+    const line = w.at.line()
+    const ann = await w.open(schema, { peers: [line] })
+    const guest = await w.open(schema, { replica: 'guest', peers: [w.at.line()] })
+    await w.pass(1000)
+    line.cut()
+    ann.note.change(note => note.insert(0, 'bad'))
+    const receipt = ann.transaction(of, ({ note, total }) => [
+      note.delete(0, 3),
+      note.insert(0, 'good'),
+      total.increment(),
+    ])
+    // Ann must not learn that they were accepted.
+    crashing.total.subscribe(total => total === 1 && line.cut())
+    line.heal()
+    expect(await w.until(() => guest.total.value === 1)).toBe(true)
+    w.crash(crashing)
+    const server = await w.serve(schema, options)
+    await w.pass(5000)
+    expect([server.total.value, server.note.value]).toEqual([1, ''])
+    line.heal()
+    expect([await w.reached(receipt), server.total.value, server.note.value]).toEqual(['ok', 1, 'good'])
+  }),
+)
+
+test(
   'a first sync ends although the server loses a change that it had announced',
   story(true, async w => {
     const disk = w.disk()

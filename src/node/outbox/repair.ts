@@ -31,6 +31,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
+import type { Rejection } from '../sync/rejection'
 import { haveSameMissing, haveSameVerdicts } from './agreement'
 import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import {
@@ -54,12 +55,14 @@ import { hasEqualServers } from './holds'
 import { limitsFor, refuseForged } from './incoming'
 import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Reason, Repair } from './messages'
+import { joinOf } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import { guarded, showJoined } from './receive'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
+import type { Checked } from './state'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
@@ -297,31 +300,55 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   const { context, settings, from, of } = judging
   const { type } = settings[of]
   const before = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
+  const end = entries.findIndex(
+    ({ delta, isVoid }) =>
+      !contextLeq(dotsOf(delta), before.replica.seen) ||
+      (!isVoid && !contextsDisjoint(dotsOf(delta), before.ledger.voids)),
+  )
+  const lost = end < 0 ? entries : entries.slice(0, end)
   let held = before
-  for (const { delta, isVoid } of entries) {
-    const dots = dotsOf(delta)
-    if (!contextLeq(dots, held.replica.seen) || (!isVoid && hasDots(commonDots(dots, held.ledger.voids)))) break
-    if (isDecided(type, held.replica.seen, held.ledger, delta)) continue
-    // Later insertions may hang on the tombstones of a lost blank, which needs no permission.
-    const isBlank = contextLeq(dots, held.ledger.voids)
-    const fitting = withFittingStamps(judging, held.replica, delta)
-    const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
-    const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
-    const problem =
-      isVoid || settings.options.isRelayed
-        ? { reason: otherVerdicts, data: [] }
-        : (problemOf(judging, held.replica, next.replica, delta, false) ??
-          missingCause(type, held.ledger, delta, next.replica))
-    if ((isBlank && !settings.options.isRelayed) || problem === undefined) held = next
+  for (const entry of lost) {
+    if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
+    const next = filled(judging, held, entry)
+    if ('replica' in next) held = next
     else {
+      if (held === before) held = filledAsOne(judging, before, lost) ?? before
       if (held !== before) break
       setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-      post(context, from, { kind: 'drop', of, reason: { dots, ...problem } })
+      post(context, from, { kind: 'drop', of, reason: { dots: dotsOf(entry.delta), ...next } })
       return
     }
   }
   note(context, 'missing fields filled')
   adopt(judging, before, held)
+}
+
+/** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
+function filled(judging: Judging, held: Confirmed, { delta, isVoid }: Checked): Confirmed | Rejection {
+  const { settings, of } = judging
+  const { type } = settings[of]
+  // Later insertions may hang on the tombstones of a lost blank, which needs no permission.
+  const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
+  if (settings.options.isRelayed || (isVoid && !isBlank)) return { reason: otherVerdicts, data: [] }
+  const fitting = withFittingStamps(judging, held.replica, delta)
+  const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
+  const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
+  if (isBlank) return next
+  return (
+    problemOf(judging, held.replica, next.replica, delta, false) ??
+    missingCause(type, held.ledger, delta, next.replica) ??
+    next
+  )
+}
+
+/** Restores the entries before the first blank together. The server may have accepted them so, although the first is forbidden alone. */
+function filledAsOne(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
+  const { type } = judging.settings[judging.of]
+  const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
+  const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
+  const run = end < 0 ? open : open.slice(0, end)
+  const next = run.length > 1 ? filled(judging, held, { delta: joinOf(type, run), isVoid: false }) : undefined
+  return next && 'replica' in next ? next : undefined
 }
 
 function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
