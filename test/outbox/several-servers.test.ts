@@ -1,5 +1,6 @@
 // Members, servers on a relay engine and unrelated servers: a change counts once, whichever of them it reaches.
 
+import { causal, eventual, pnCounter } from 'meldkit'
 import { type Receipt, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type Story, story, variants } from './stories'
@@ -280,3 +281,31 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 })
+
+test(
+  'a member restores a part of both guarantees from one client',
+  story(true, async w => {
+    const schema = {
+      likes: eventual(pnCounter()),
+      votes: causal(pnCounter()),
+      secret: eventual(pnCounter()),
+      hidden: causal(pnCounter()),
+    }
+    const authorize = (_: unknown, { name }: { name: string }) =>
+      name === 'client' ? { read: ['likes', 'votes'], write: ['likes', 'votes'] } : true
+    const options = { replica: 'a', members: ['a', 'b'], authorize }
+    const between = w.at.line()
+    between.cut()
+    const crashing = await w.serve(schema, options)
+    const b = await w.serve(schema, { ...options, replica: 'b', peers: [between] })
+    const client = await w.open(schema, { replica: 'client', peers: [w.at.line()] })
+    crashing.likes.change(likes => likes.increment())
+    crashing.votes.change(votes => votes.increment())
+    await w.pass(1000)
+    w.crash(crashing)
+    between.heal()
+    const a = await w.serve(schema, options)
+    await w.pass(20_000)
+    expect([a, b, client].map(({ likes, votes }) => [likes.value, votes.value])).toEqual(Array(3).fill([1, 1]))
+  }),
+)

@@ -51,7 +51,7 @@ import { dotsOf, type Entry } from './entry'
 import type { Confirmed, Gain, Offer } from './field-join'
 import { contextIn, gainsOf, hasNewDots, withGains } from './field-join'
 import { adoptLedger, endLinks, replaceConfirmed } from './follow'
-import { hasEqualServers } from './holds'
+import { hasEqualServers, isTrusted } from './holds'
 import { limitsFor, refuseForged } from './incoming'
 import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Reason, Repair } from './messages'
@@ -126,7 +126,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     return
   }
   // A stream cannot say that dots are missing. And a server that is away has them whole, unless they are an import.
-  const mustBeWhole = settings.options.isRelayed || (!hasDots(repair.unverified) && !reachesAll(context))
+  const mustBeWhole = settings.options.isRelayed || (!hasDots(repair.unverified) && !reachesAll(context, settings))
   if (mustBeWhole && !haveSameMissing(next.ledger, held.ledger))
     [next, refusals] = refuseAll(
       held,
@@ -152,15 +152,20 @@ function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reaso
   context.effects.push({ kind: 'warning', text })
 }
 
-/** Returns true if a server syncs with all members, or an edge with its server. */
-function reachesAll(context: StepContext): boolean {
-  const { role, contacts } = context.outbox
-  return role === 'follower' ? isFollowing(context) : otherVoters(context).every(name => contacts.get(name)?.isDirect)
+/** Returns true if a server is connected to all members, or an edge follows its server. Each partial repair restarts the sync. */
+function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
+  if (context.outbox.role === 'follower') return isFollowing(context)
+  return otherVoters(context).every(name => context.outbox.contacts.has(name) && isTrusted(context, settings, name))
 }
 
-/** Returns true if the other servers are known and connected, so that their changes arrive soon. */
-const hearsFromAll = (context: StepContext): boolean =>
-  reachesAll(context) && (context.outbox.role === 'follower' || otherVoters(context).length > 0)
+/** Returns true if the other servers are known and sync with this one, so that their changes arrive soon. */
+function hearsFromAll(context: StepContext): boolean {
+  const { role, contacts } = context.outbox
+  const others = otherVoters(context)
+  return role === 'follower'
+    ? isFollowing(context)
+    : others.length > 0 && others.every(name => contacts.get(name)?.isDirect)
+}
 
 const lookMs = 100
 const shortWaitMs = 2000
@@ -168,7 +173,7 @@ const shortWaitMs = 2000
 /** Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its connections. */
 function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
   const isEdge = context.outbox.role === 'follower'
-  if (isWhole) return isEdge && reachesAll(context) && !hasDots(unverified) ? shortWaitMs : 0
+  if (isWhole) return isEdge && isFollowing(context) && !hasDots(unverified) ? shortWaitMs : 0
   if (!isEdge && !hasEqualServers(context, settings)) return 0
   return hearsFromAll(context) ? shortWaitMs : 30_000
 }
