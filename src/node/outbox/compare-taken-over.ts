@@ -47,6 +47,8 @@ export function compareTakenOver(
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory.ledger) : winner.ledger
   setClass(context, of, { ledger })
+  // If the stored ledger stays, a void that this store has reported arrives again.
+  setFollower(context, of, { reported: theirs.reported })
   const settled = (outbox: Outbox, base: Base): Outbox => {
     setFollower(context, of, { outbox })
     settleAfterReset(context, settings, of, base, winner)
