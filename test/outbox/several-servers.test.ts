@@ -309,3 +309,37 @@ test(
     expect([a, b, client].map(({ likes, votes }) => [likes.value, votes.value])).toEqual(Array(3).fill([1, 1]))
   }),
 )
+
+test.each([
+  ['a member', ['a', 'b']],
+  ['an edge', ['a']],
+])(
+  '%s takes the only copy of a missing field while the other server is unreachable',
+  story(true, async (w, _: string, members: string[]) => {
+    const [, , schema] = variants[0]!
+    const authorize = (_: unknown, { name }: { name: string }) =>
+      name === 'guest' ? { read: ['total'], write: ['total'] } : members.includes(name) || { write: true }
+    const options = { replica: 'a', members, authorize }
+    const [atB, between] = [w.address(), w.at.line()]
+    const [toA, toB] = [w.at.line(), atB.line()]
+    for (const line of [between, toB]) line.cut()
+    const crashing = await w.serve(schema, options)
+    const ann = await w.open(schema, { peers: [toA, toB] })
+    await w.open(schema, { replica: 'guest', peers: [w.at.line()] })
+    crashing.transaction('eventual', ({ tags, total }) => [tags.add('kept'), total.increment()])
+    await w.pass(1000)
+    toA.cut()
+    w.crash(crashing)
+    between.heal()
+    const a = await w.serve(schema, options)
+    const b = await w.serve(schema, { ...options, replica: 'b', peers: [atB, between] })
+    await w.pass(10_000)
+    expect([b.total.value, b.tags.value.size]).toEqual([1, 0])
+    between.cut()
+    toB.heal()
+    await w.pass(60_000)
+    between.heal()
+    await w.pass(60_000)
+    expect([a, b, ann].map(({ tags, total }) => [total.value, ...tags.value])).toEqual(Array(3).fill([1, 'kept']))
+  }),
+)

@@ -103,10 +103,8 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
       : disputed === undefined
         ? refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
         : withAllowedGains(judging, held, offer, gains, disputed)
-  const isWhole =
-    refusals.length === 0 &&
-    contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger)) &&
-    contextLeq(authoredDots(news), next.replica.seen)
+  const addsMissing = !contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger))
+  const isWhole = refusals.length === 0 && !addsMissing && contextLeq(authoredDots(news), next.replica.seen)
   // The same lost changes come from several tabs, or through one tab in turn.
   const hasWaited = hasDots(news) && contextLeq(news, context.outbox[of].servers.overdue)
   if (isDue) setServers(context, of, { overdue: news })
@@ -126,8 +124,10 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     return
   }
   // A stream cannot say that dots are missing. And a server that is away has them whole, unless they are an import.
-  const mustBeWhole = settings.options.isRelayed || (!hasDots(repair.unverified) && !reachesAll(context, settings))
-  if (mustBeWhole && !haveSameMissing(next.ledger, held.ledger))
+  const isRefused = settings.options.isRelayed
+    ? !haveSameMissing(next.ledger, held.ledger)
+    : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
+  if (isRefused)
     [next, refusals] = refuseAll(
       held,
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
