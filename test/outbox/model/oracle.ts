@@ -152,7 +152,7 @@ class Oracle {
         return (
           restorer?.reverts &&
           !this.isPossible(restorer) &&
-          removers.some(this.isSure) &&
+          removers.some(this.isPossible) &&
           !this.end.get(field)?.get(token)
         )
       }),
