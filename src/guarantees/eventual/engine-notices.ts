@@ -5,13 +5,7 @@
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { readContext, writeContext } from '../../core/codec/replica-map'
 import type { DataClass } from '../../node/node-message'
 import { classes } from '../../node/node-message'
@@ -27,14 +21,12 @@ import type { Clock } from '../../store/platform'
 import type { Assembly, Begun, Part } from './engine-chunks'
 import { cut } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
+import { mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
 import type { Taker, taking } from './engine-receive'
 import type { EngineStream, StreamContent } from './engine-stream'
 
 const prefix = 'notice:'
 const snapshotKey = `${prefix}voids`
-
-/** How long after a hold the other servers are taken to have read it. */
-const holdMs = 2000
 
 export const isNoticePart = ({ from }: Part): boolean => from.startsWith(prefix)
 
@@ -46,7 +38,7 @@ export interface StreamNotices {
   /** Returns the messages that must precede the next content, and a function to call once the stream has them. */
   readonly lacking: (number: number) => readonly [messages: readonly Uint8Array[], done: () => void]
   /** Throws `DecodeError`. */
-  readonly read: (part: Part) => void
+  readonly read: (part: Part, isCaughtUp: boolean) => void
   /** Returns the voids of the snapshot that was just read. */
   readonly fromSnapshot: () => Voids | undefined
   readonly forSnapshot: () => readonly Begun[]
@@ -95,12 +87,20 @@ export function streamNotices({
   /** What the stream is known to have. */
   let voids = noVoids()
   let sentRound = 0
+  let turns: Turns = { open: [] }
   const ownVoids = (of: DataClass): CausalContext => publishedLedger(context.state(), of).voids
-  const waiting = (of: DataClass): readonly Waiting[] => context.state().outbox[of].servers.waiting
-  const isDue = (): boolean =>
-    classes.some(of => !contextLeq(ownVoids(of), voids[of]) || waiting(of).some(({ round }) => round > sentRound))
+  const unsent = (of: DataClass): readonly Waiting[] =>
+    context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound)
+  const isDue = (): boolean => classes.some(of => !contextLeq(ownVoids(of), voids[of])) || newHolds() !== undefined
   const tell = (notice: Notice): void => {
     if (!isEnding()) context.take({ kind: 'relayed', notice })
+  }
+
+  /** Returns the holds to announce now. */
+  function newHolds(): Voids | undefined {
+    if (classes.every(of => unsent(of).length === 0)) return undefined
+    const holds = both(of => unsent(of).reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
+    return mustWait(turns, holds, clock.monotonicMs()) ? undefined : holds
   }
 
   function record(more: Voids, versions: StreamContent): void {
@@ -117,16 +117,14 @@ export function streamNotices({
         ? undefined
         : deltaOf(context.state()[of].sync.replica),
     )
-    const { round } = context.state().outbox
+    const holds = newHolds()
+    const round = holds ? context.state().outbox.round : sentRound
     const bytes = codec.encode(versions, to => {
       writeBoth(
         to,
         both(of => (versions[of] ? own[of] : subtractContexts(own[of], voids[of]))),
       )
-      writeBoth(
-        to,
-        both(of => waiting(of).reduce((all, { dots }) => joinContexts(all, dots), emptyContext())),
-      )
+      writeBoth(to, holds ?? noVoids())
       to.head.uint(round)
     })
     const done = (): void => {
@@ -136,7 +134,18 @@ export function streamNotices({
     return [cut(sender, number, bytes, engine.messageBytesMax, 1), done]
   }
 
-  function read(part: Part): void {
+  function noteHold(from: string, holds: Voids, round: number, isCaughtUp: boolean): void {
+    const nowMs = clock.monotonicMs()
+    if (!isCaughtUp && from !== sender) {
+      turns = withOldHold(turns, holds, nowMs)
+      return
+    }
+    const [next, dueMs] = withTurn(turns, from, holds, nowMs)
+    turns = next
+    if (from === sender) clock.after(dueMs - nowMs, () => tell({ kind: 'held', round }), false)
+  }
+
+  function read(part: Part, isCaughtUp: boolean): void {
     begun.take(part)
     const whole = part.at === part.count - 2 && begun.take({ ...part, at: part.count - 1, bytes: new Uint8Array() })
     if (!whole) return
@@ -147,11 +156,8 @@ export function streamNotices({
     if (part.from !== sender) {
       if (!isEnding()) takeIn(versions, news)
       for (const of of classes) if (hasDots(holds[of])) tell({ kind: 'hold', of, dots: holds[of] })
-    } else if (classes.some(of => hasDots(holds[of]))) {
-      // A server whose hold came earlier decides first.
-      const isSecond = classes.some(of => !contextsDisjoint(holds[of], context.state().outbox[of].servers.holds))
-      clock.after(isSecond ? 2 * holdMs : holdMs, () => tell({ kind: 'held', round }), false)
     }
+    if (classes.some(of => hasDots(holds[of]))) noteHold(part.from, holds, round, isCaughtUp)
     record(news, versions)
   }
 

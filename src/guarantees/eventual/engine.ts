@@ -267,7 +267,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     const isOwn = part.from.startsWith(self)
     isLastOwn = isOwn
     if (isNoticePart(part) && blocked === undefined) {
-      notices.read(part)
+      notices.read(part, status.isCaughtUp)
       return
     }
     const whole = begun.take(part)

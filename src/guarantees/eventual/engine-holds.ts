@@ -1,0 +1,49 @@
+/**
+ * Gives servers that hold the same dots in a stream their turns. All of them read the same holds at about the same time, and so
+ * compute the same times.
+ */
+
+import { type CausalContext, contextsDisjoint, joinContexts } from '../../core/clock/causal-context'
+import { classes, type DataClass } from '../../node/node-message'
+
+export type HeldDots = Readonly<Record<DataClass, CausalContext>>
+
+interface Turn {
+  readonly sender: string
+  readonly dots: HeldDots
+  /** When the sender decides. */
+  readonly dueMs: number
+}
+
+export interface Turns {
+  /** The holds that were read as they came, and are not due yet. */
+  readonly open: readonly Turn[]
+  /** The holds that were read while catching up, as one. Their age is unknown, so others would compute other times from them. */
+  readonly old?: Omit<Turn, 'sender'> | undefined
+}
+
+/** How long after a hold or a decision the other servers are taken to have read it. */
+const readMs = 2000
+
+const overlap = (a: HeldDots, b: HeldDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
+
+/** Adds a hold, and returns when its sender may decide: after its earlier holds, and after those of others for the same dots. */
+export function withTurn(turns: Turns, sender: string, dots: HeldDots, nowMs: number): readonly [Turns, dueMs: number] {
+  const open = turns.open.filter(({ dueMs }) => dueMs > nowMs)
+  const after = (turn: Turn): number =>
+    turn.sender === sender ? turn.dueMs : overlap(turn.dots, dots) ? turn.dueMs + readMs : 0
+  const dueMs = open.reduce((latest, turn) => Math.max(latest, after(turn)), nowMs + readMs)
+  return [{ ...turns, open: [...open, { sender, dots, dueMs }] }, dueMs]
+}
+
+/** Adds a hold of unknown age. */
+export function withOldHold(turns: Turns, { eventual, causal }: HeldDots, nowMs: number): Turns {
+  const before = turns.old !== undefined && turns.old.dueMs > nowMs ? turns.old.dots : { eventual, causal }
+  const dots = { eventual: joinContexts(before.eventual, eventual), causal: joinContexts(before.causal, causal) }
+  return { ...turns, old: { dots, dueMs: nowMs + 2 * readMs } }
+}
+
+/** Returns true if a server must not announce a hold yet, because one of unknown age may still be open. */
+export function mustWait({ old }: Turns, dots: HeldDots, nowMs: number): boolean {
+  return old !== undefined && old.dueMs > nowMs && overlap(old.dots, dots)
+}
