@@ -34,7 +34,7 @@ async function shop(members: readonly string[], rule: Rule | undefined, schema: 
   }
   const guard = { members, authorize: () => true, ...(rule && { canApply: rule }) }
   const servers = await Promise.all(members.map(name => enter(name, guard)))
-  return { hub, enter, servers, server: servers[0]! }
+  return { hub, enter, guard, servers, server: servers[0]! }
 }
 
 const given = <T>(outcome: Outcome<T>): T => {
@@ -139,9 +139,10 @@ test('clients of three members that sell at the same time sell each piece once',
 })
 
 test('who may change the members adds a store and removes one, and strong data stay', async () => {
-  const { enter, servers } = await shop(three, ({ from, of }) => from === 'admin' && of === 'members')
+  const { enter, guard, servers } = await shop(three, ({ from, of }) => from === 'admin' && of === 'members')
   const admin = await enter('admin')
-  await enter('d', { members: three })
+  // The admin may send its update to any member, so the new one needs the rule too.
+  await enter('d', guard)
   given(await servers[0]!.stock.update(() => 6, soon))
   given(await admin.members.add(['d'], soon))
   expect(given(await admin.members.remove(['a'], soon)).members).toEqual(['b', 'c', 'd'])
