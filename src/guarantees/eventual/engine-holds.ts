@@ -6,11 +6,16 @@
 import { type CausalContext, contextsDisjoint, joinContexts } from '../../core/clock/causal-context'
 import { classes, type DataClass } from '../../node/node-message'
 
-export type HeldDots = Readonly<Record<DataClass, CausalContext>>
+export type ClassDots = Readonly<Record<DataClass, CausalContext>>
+
+export const both = <Value>(make: (of: DataClass) => Value): Record<DataClass, Value> => ({
+  eventual: make('eventual'),
+  causal: make('causal'),
+})
 
 interface Turn {
   readonly sender: string
-  readonly dots: HeldDots
+  readonly dots: ClassDots
   /** When the sender decides. */
   readonly dueMs: number
 }
@@ -25,10 +30,15 @@ export interface Turns {
 /** How long after a hold or a decision the other servers are taken to have read it. */
 const readMs = 2000
 
-const overlap = (a: HeldDots, b: HeldDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
+const overlap = (a: ClassDots, b: ClassDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
 
 /** Adds a hold, and returns when its sender may decide: after its earlier holds, and after those of others for the same dots. */
-export function withTurn(turns: Turns, sender: string, dots: HeldDots, nowMs: number): readonly [Turns, dueMs: number] {
+export function withTurn(
+  turns: Turns,
+  sender: string,
+  dots: ClassDots,
+  nowMs: number,
+): readonly [Turns, dueMs: number] {
   const open = turns.open.filter(({ dueMs }) => dueMs > nowMs)
   const after = (turn: Turn): number =>
     turn.sender === sender ? turn.dueMs : overlap(turn.dots, dots) ? turn.dueMs + readMs : 0
@@ -37,13 +47,12 @@ export function withTurn(turns: Turns, sender: string, dots: HeldDots, nowMs: nu
 }
 
 /** Adds a hold of unknown age. */
-export function withOldHold(turns: Turns, { eventual, causal }: HeldDots, nowMs: number): Turns {
-  const before = turns.old !== undefined && turns.old.dueMs > nowMs ? turns.old.dots : { eventual, causal }
-  const dots = { eventual: joinContexts(before.eventual, eventual), causal: joinContexts(before.causal, causal) }
-  return { ...turns, old: { dots, dueMs: nowMs + 2 * readMs } }
+export function withOldHold(turns: Turns, dots: ClassDots, nowMs: number): Turns {
+  const before = turns.old !== undefined && turns.old.dueMs > nowMs ? turns.old.dots : dots
+  return { ...turns, old: { dots: both(of => joinContexts(before[of], dots[of])), dueMs: nowMs + 2 * readMs } }
 }
 
 /** Returns true if a server must not announce a hold yet, because one of unknown age may still be open. */
-export function mustWait({ old }: Turns, dots: HeldDots, nowMs: number): boolean {
+export function mustWait({ old }: Turns, dots: ClassDots, nowMs: number): boolean {
   return old !== undefined && old.dueMs > nowMs && overlap(old.dots, dots)
 }

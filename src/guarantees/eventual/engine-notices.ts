@@ -13,7 +13,6 @@ import { haveSameDisputes } from '../../node/outbox/agreement'
 import { publishedLedger } from '../../node/outbox/context'
 import { hasDots } from '../../node/outbox/ledger'
 import type { Notice } from '../../node/outbox/messages'
-import type { Waiting } from '../../node/outbox/state'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readBlobs, withBlobs } from '../../node/wire/blobs'
 import { deltaOf } from '../../replica/replica'
@@ -21,7 +20,7 @@ import type { Clock } from '../../store/platform'
 import type { Assembly, Begun, Part } from './engine-chunks'
 import { cut } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
-import { mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
+import { both, type ClassDots, mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
 import type { Taker, taking } from './engine-receive'
 import type { EngineStream, StreamContent } from './engine-stream'
 
@@ -29,8 +28,6 @@ const prefix = 'notice:'
 const snapshotKey = `${prefix}voids`
 
 export const isNoticePart = ({ from }: Part): boolean => from.startsWith(prefix)
-
-type Voids = Record<DataClass, CausalContext>
 
 export interface StreamNotices {
   /** Returns true if the stream lacks a void or a hold of this server. */
@@ -40,7 +37,7 @@ export interface StreamNotices {
   /** Throws `DecodeError`. */
   readonly read: (part: Part, isCaughtUp: boolean) => void
   /** Returns the voids of the snapshot that was just read. */
-  readonly fromSnapshot: () => Voids | undefined
+  readonly fromSnapshot: () => ClassDots | undefined
   readonly forSnapshot: () => readonly Begun[]
   readonly forget: () => void
   /** Tells the node what the stream has, while a client waits for that. */
@@ -59,18 +56,13 @@ export interface NoticeParts {
   readonly isEnding: () => boolean
 }
 
-const noVoids = (): Voids => ({ eventual: emptyContext(), causal: emptyContext() })
+const noDots = (): ClassDots => both(emptyContext)
 
-function writeBoth({ head }: BlobWriter, dots: Voids): void {
+function writeBoth({ head }: BlobWriter, dots: ClassDots): void {
   for (const of of classes) writeContext(head, dots[of])
 }
 
-const readBoth = ({ head }: BlobReader): Voids => ({ eventual: readContext(head), causal: readContext(head) })
-
-const both = <Value>(make: (of: DataClass) => Value): Record<DataClass, Value> => ({
-  eventual: make('eventual'),
-  causal: make('causal'),
-})
+const readBoth = ({ head }: BlobReader): ClassDots => ({ eventual: readContext(head), causal: readContext(head) })
 
 export function streamNotices({
   context,
@@ -85,31 +77,31 @@ export function streamNotices({
 }: NoticeParts): StreamNotices {
   const sender = prefix + self
   /** What the stream is known to have. */
-  let voids = noVoids()
+  let voids = noDots()
   let sentRound = 0
   let turns: Turns = { open: [] }
   const ownVoids = (of: DataClass): CausalContext => publishedLedger(context.state(), of).voids
-  const unsent = (of: DataClass): readonly Waiting[] =>
-    context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound)
-  const isDue = (): boolean => classes.some(of => !contextLeq(ownVoids(of), voids[of])) || newHolds() !== undefined
+  const hasNewVoids = (): boolean => classes.some(of => !contextLeq(ownVoids(of), voids[of]))
   const tell = (notice: Notice): void => {
     if (!isEnding()) context.take({ kind: 'relayed', notice })
   }
 
   /** Returns the holds to announce now. */
-  function newHolds(): Voids | undefined {
-    if (classes.every(of => unsent(of).length === 0)) return undefined
-    const holds = both(of => unsent(of).reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
+  function newHolds(): ClassDots | undefined {
+    const unsent = both(of => context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound))
+    if (classes.every(of => unsent[of].length === 0)) return undefined
+    const holds = both(of => unsent[of].reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
     return mustWait(turns, holds, clock.monotonicMs()) ? undefined : holds
   }
 
-  function record(more: Voids, versions: StreamContent): void {
+  function record(more: ClassDots, versions: StreamContent): void {
     voids = both(of => joinContexts(voids[of], more[of]))
     held.joins(versions)
   }
 
   function lacking(number: number): ReturnType<StreamNotices['lacking']> {
-    if (!isDue()) return [[], () => {}]
+    const holds = newHolds()
+    if (holds === undefined && !hasNewVoids()) return [[], () => {}]
     const own = both(ownVoids)
     // After a dispute, the content under known dots has changed.
     const versions = both(of =>
@@ -117,14 +109,13 @@ export function streamNotices({
         ? undefined
         : deltaOf(context.state()[of].sync.replica),
     )
-    const holds = newHolds()
     const round = holds ? context.state().outbox.round : sentRound
     const bytes = codec.encode(versions, to => {
       writeBoth(
         to,
         both(of => (versions[of] ? own[of] : subtractContexts(own[of], voids[of]))),
       )
-      writeBoth(to, holds ?? noVoids())
+      writeBoth(to, holds ?? noDots())
       to.head.uint(round)
     })
     const done = (): void => {
@@ -134,7 +125,7 @@ export function streamNotices({
     return [cut(sender, number, bytes, engine.messageBytesMax, 1), done]
   }
 
-  function noteHold(from: string, holds: Voids, round: number, isCaughtUp: boolean): void {
+  function noteHold(from: string, holds: ClassDots, round: number, isCaughtUp: boolean): void {
     const nowMs = clock.monotonicMs()
     if (!isCaughtUp && from !== sender) {
       turns = withOldHold(turns, holds, nowMs)
@@ -162,7 +153,7 @@ export function streamNotices({
   }
 
   return {
-    isDue,
+    isDue: () => hasNewVoids() || newHolds() !== undefined,
     lacking,
     read,
     fromSnapshot() {
@@ -180,7 +171,7 @@ export function streamNotices({
       ]
     },
     forget() {
-      ;[voids, sentRound] = [noVoids(), 0]
+      ;[voids, sentRound] = [noDots(), 0]
     },
     reportSaved() {
       const { outbox } = context.state()
