@@ -171,8 +171,10 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
       await w.pass(500)
       tabs[other].field.change(later)
       tabs.three.field.change(later)
+      // Only this type keeps the writes of both tabs.
+      const hidden = json(name === 'mvRegister' ? ['later', 'later'] : tabs.three.field.value)
       expect(await tabs.undo()).toBe('failed')
-      expect(json(tabs.server.field.value)).not.toContain('rejected')
+      expect(json(tabs.server.field.value)).toBe(hidden)
     }),
   )
 

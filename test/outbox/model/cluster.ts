@@ -12,7 +12,7 @@ import type { World } from '../world/world'
 import { type Change, type History, type Life, rolesOf } from './history'
 import { kinds } from './kinds'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
-import { hasEdge, serversOf } from './schedule'
+import { hasEdge, homeOf, serversOf } from './schedule'
 import { isBad } from './tokens'
 
 /** A store whose fields are known only at run time. */
@@ -91,10 +91,10 @@ export class Cluster {
         isCut: false,
       })
     }
-    const device = (user: User, at: number): Device => {
+    const device = (user: User): Device => {
       const toAll = () => [...this.servers.values()].map(({ address }) => address.line())
       const first = toAll()
-      const home = [names[Math.min(at, names.length - 1)]!]
+      const home = [homeOf(schedule, user.name)]
       const lines = [first, names.length > 1 ? toAll() : first]
       return {
         ...user,
@@ -106,7 +106,7 @@ export class Cluster {
         version: 1,
       }
     }
-    this.devices = new Map(schedule.users.map((user, at) => [user.name, device(user, at)]))
+    this.devices = new Map(schedule.users.map(user => [user.name, device(user)]))
     for (const name of this.devices.keys()) this.setCut(name, false)
     for (const { name, role } of schedule.users) history.grants.push({ user: name, role, fromMs: 0 })
   }
@@ -281,8 +281,7 @@ export class Cluster {
       onRejected(rejection) {
         life.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
-        if (named) named.rejectedMs ??= world.now()
-        if (named) named.rejectedFor ??= rejection.reason
+        if (named) named.rejection ??= { atMs: world.now(), reason: rejection.reason }
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
         history.count('onRejected')
       },

@@ -4,7 +4,7 @@
 import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
-import { hasEdge, serversOf } from './schedule'
+import { hasEdge, homeOf, serversOf } from './schedule'
 import { isBad } from './tokens'
 
 export class Facts {
@@ -228,7 +228,7 @@ export class Facts {
     // A tab that has crashed gets no answer, but another one reports the rejection.
     const failedMs =
       change.answers.find(({ kind }) => kind === 'failed')?.atMs ??
-      (change.isReportedDropped ? undefined : change.rejectedMs)
+      (change.isReportedDropped ? undefined : change.rejection?.atMs)
     const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
     // A removal or a repeated add leaves no token that shows its acceptance. It counts if the server has warned, and if it was allowed
@@ -253,8 +253,8 @@ export class Facts {
 
   /** Returns true if a user has connections both to an edge and to its server, at any time. */
   mayBypassEdge(user: string): boolean {
-    const { steps, users } = this.schedule
-    const home = users[0]!.name === user ? 'server' : 'server2'
+    const { steps } = this.schedule
+    const home = homeOf(this.schedule, user)
     const moves = steps.flatMap(step => (step.do === 'move' && step.by.startsWith(user) ? step.to : []))
     return hasEdge(this.schedule) && moves.some(server => server !== home)
   }

@@ -56,8 +56,7 @@ export interface Change {
   /** True once a receipt has said that the server refused it without a verdict. */
   isReportedDropped?: boolean
   /** When `onRejected` first named it, in any tab, and with which reason. */
-  rejectedMs?: number
-  rejectedFor?: string
+  rejection?: { readonly atMs: number; readonly reason: string }
   readonly answers: Answer[]
   /** True once the disk of its author has it. */
   isSaved: boolean

@@ -254,3 +254,9 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   const mixed = steps.flatMap(step => (below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step))
   return { seed, topology: topology as Topology, hasRoles, fields, users, steps: mixed }
 }
+
+/** Returns the server that a user connects to at first. */
+export function homeOf({ topology, users }: Schedule, user: string): string {
+  const servers = serversOf(topology)
+  return servers[users.findIndex(({ name }) => name === user)] ?? servers.at(-1)!
+}
