@@ -370,11 +370,12 @@ test.each([
   }),
 )
 
-test(
-  'lost changes that were accepted only together are restored together',
-  story(true, async w => {
+test.each([false, true])(
+  'lost changes that were accepted only together are restored together, also before one that is forbidden by now: %s',
+  story(true, async (w, hasThird: boolean) => {
+    let words = /bad/
     const options = {
-      rules: rulesOf(schema, { note: ({ after }) => !after.includes('bad') || 'No bad words' }),
+      rules: rulesOf(schema, { note: ({ after }) => !words.test(after) || 'No bad words' }),
       authorize: (_: unknown, { name }: { name: string }) =>
         name === 'guest' ? { read: ['total'], write: ['total'] } : { write: true },
     }
@@ -390,11 +391,13 @@ test(
       note.insert(0, 'good'),
       total.increment(),
     ])
+    if (hasThird) ann.note.change(note => note.insert(4, ' worse'))
     // Ann must not learn that they were accepted.
     crashing.total.subscribe(total => total === 1 && line.cut())
     line.heal()
     expect(await w.until(() => guest.total.value === 1)).toBe(true)
     w.crash(crashing)
+    words = /bad|worse/
     const server = await w.serve(schema, options)
     await w.pass(5000)
     expect([server.total.value, server.note.value]).toEqual([1, ''])

@@ -14,6 +14,7 @@ import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
 import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingIn } from './ledger'
 import type { Claim } from './messages'
+import { namesAny } from './rewrites'
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
 
@@ -28,14 +29,23 @@ export function haveSameVerdicts(a: Version, b: Version): boolean {
   return !isAccepted(a) && !isAccepted(b)
 }
 
-/** Each join of versions with different verdicts is marked by a void of this name (`equal-servers.ts`). */
+/** Returns true if a version has seen a change without knowing the form that some markers claim for it. */
+export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): boolean =>
+  namesAny(subtractContexts(voids, ledger.voids), seen)
+
+/** Returns true if no change is rebased or restamped differently in two versions. */
+export const haveSameForms = (a: Version, b: Version): boolean =>
+  !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
+
+/** Each join of versions with different verdicts or forms is marked by a void of this name (`equal-servers.ts`). */
 export const disputeName = '~disputed'
 
+export const disputesIn = ({ ids }: CausalContext): readonly string[] =>
+  ids.filter(id => id.startsWith(`${disputeName}#`))
+
 /** Returns true if two ledgers include the same disputes. */
-export function haveSameDisputes(a: CausalContext, b: CausalContext): boolean {
-  const disputesIn = ({ ids }: CausalContext): string => ids.filter(id => id.startsWith(`${disputeName}#`)).join()
-  return disputesIn(a) === disputesIn(b)
-}
+export const haveSameDisputes = (a: CausalContext, b: CausalContext): boolean =>
+  disputesIn(a).join() === disputesIn(b).join()
 
 /** Returns true if a follower has received a rewritten change that its upstream does not know of. */
 export function hasLostRewrite(follower: Ledger, upstream: Ledger): boolean {
@@ -58,6 +68,7 @@ export function haveSameHistory(a: Version, b: Version): boolean {
   // Data with retired writers cannot be merged with data that still has them.
   return (
     haveSameVerdicts(a, b) &&
+    haveSameForms(a, b) &&
     editionOf(a.seen) === editionOf(b.seen) &&
     haveSameDisputes(a.ledger.voids, b.ledger.voids)
   )

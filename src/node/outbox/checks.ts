@@ -108,7 +108,7 @@ export function safeBlank(
   { context, settings, of }: Judging,
   before: Version,
   change: Delta<AnyCrdt>,
-): { readonly delta: Delta<AnyCrdt>; readonly after: Version } {
+): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
   const { type } = settings[of]
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
@@ -130,7 +130,7 @@ export function safeBlank(
   }
   const problem = sizeProblem(limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
   if (problem !== undefined) throw limitError(problem)
-  return { delta, after: isSafe ? after : merge(type, before, delta) }
+  return isSafe ? { delta, after } : { delta, after: merge(type, before, delta), isRewritten: true }
 }
 
 const stampsPerMs = 1024

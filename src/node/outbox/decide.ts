@@ -10,11 +10,8 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
-  highestOf,
   joinContexts,
-  rangeContext,
 } from '../../core/clock/causal-context'
-import { replicaId, replicaIdParts } from '../../core/clock/replica-id'
 import { countReplicas } from '../../core/clock/replica-map'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
@@ -38,12 +35,13 @@ import { addVoids, contactOf, keepReasons, post, reasonsMax, setClass, setLink }
 import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
 import { limitsFor, refuseForged, submittedEntries } from './incoming'
-import { hasDots, missingAnywhere, rewriteName } from './ledger'
+import { hasDots, missingAnywhere } from './ledger'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
 import { isDecided } from './pending'
 import { guarded } from './receive'
 import { fillEntries } from './repair'
+import { markedDots, markersOf, namesAny } from './rewrites'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
@@ -133,7 +131,7 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   const isAllowed =
     contextsDisjoint(dots, ledger.voids) &&
     (isNew
-      ? contextsDisjoint(dots, servers.holds) && passes(judging, before, after, delta)
+      ? contextsDisjoint(dots, servers.holds) && !namesAny(ledger.voids, dots) && passes(judging, before, after, delta)
       : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     askAgain(judging)
@@ -320,10 +318,10 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
   const isKnown = contextLeq(dots, ledger.voids)
   if (!isKnown && !mayVoid(judging, entry)) return { dots, reason, data }
   const { now } = made.pass
-  const { delta, after } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
-  const blank = { delta, undoes: undefined, isVoid: true }
+  const { after, ...form } = safeBlank(judging, now, withFittingStamps(judging, now, entry.delta))
+  const blank = { ...form, undoes: undefined, isVoid: true }
   const pass = advanced(type, made.pass, entry, blank, after)
-  refuseForged(type, now, pass.now, delta)
+  refuseForged(type, now, pass.now, blank.delta)
   if (!isKnown) made.reasons.push({ dots, reason, data, sender: from })
   if (!isKnown && !entry.isVoid && !entry.isVetoed) noteFields(made.voided, dots, namesHeld(type, entry.delta.state))
   addSettled(made, pass, blank, !isVolatile && (!isKnown || !contextsDisjoint(dots, unsavedVoids)))
@@ -365,14 +363,15 @@ function commit(judging: Judging, { ready, replica, reasons, voided, known, hasL
 /** Makes checked changes part of confirmed state. `after` is the replica with them. */
 function mergeChecked({ context, settings, from, of }: Judging, changes: readonly Checked[], after: Version): void {
   if (changes.length === 0) return
-  if (changes.some(({ isRewritten }) => isRewritten)) {
-    const { ledger } = context.outbox[of]
-    const id = replicaId(rewriteName, replicaIdParts(after.id).incarnation)
-    const mark = rangeContext(id, 1, highestOf(ledger.voids, id) + 1)
-    addVoids(context, settings[of], mark)
-    publishVoids(context, of, mark)
-  }
   const delta = joinOf(settings[of].type, changes)
+  // Another server's marker can arrive before its form of the change, which this server then has to contradict.
+  const marked = markedDots(context.outbox[of].ledger.voids, dotsOf(delta))
+  const rewritten = changes.flatMap(change => (change.isRewritten ? dotsOf(change.delta) : []))
+  const markers = markersOf(after.id, rewritten.reduce(joinContexts, marked))
+  if (hasDots(markers)) {
+    addVoids(context, settings[of], markers)
+    publishVoids(context, of, markers)
+  }
   keepOwn(context, settings[of], after, delta)
   addAwaited(context, settings, from, of, dotsOf(delta))
 }
@@ -411,12 +410,12 @@ function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> 
   const changes: Checked[] = []
   for (const change of parked.changes) {
     if (isVoided(change) || !contextsDisjoint(dotsOf(change.delta), version.seen)) break
-    const { delta, after } = change.isVoid
+    const { after, ...form } = change.isVoid
       ? safeBlank(judging, version, withFittingStamps(judging, version, change.delta))
       : { delta: change.delta, after: merge(settings[of].type, version, change.delta) }
-    refuseForged(settings[of].type, version, after, delta)
-    if (!change.isVoid && !passes(judging, version, after, delta)) break
-    changes.push({ ...change, delta })
+    refuseForged(settings[of].type, version, after, form.delta)
+    if (!change.isVoid && !passes(judging, version, after, form.delta)) break
+    changes.push({ ...change, ...form })
     version = after
   }
   return { changes, after: version }

@@ -1,8 +1,8 @@
 /**
  * Connects authorities with each other. They sync by anti-entropy while their ledgers agree, and send each other their new voids first.
  *
- * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a verdict leaves a
- * mark in the ledger, and every version without that mark is replaced in turn.
+ * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a verdict or a
+ * form leaves a mark in the ledger, and every version without that mark is replaced in turn.
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
@@ -27,13 +27,21 @@ import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { tellMachines } from '../replicated/part'
-import { disputeName, haveSameDisputes, haveSameMissing, haveSameVerdicts } from './agreement'
+import {
+  disputeName,
+  disputesIn,
+  hasOtherForm,
+  haveSameDisputes,
+  haveSameForms,
+  haveSameMissing,
+  haveSameVerdicts,
+} from './agreement'
 import { problemOf } from './checks'
 import { addVoids, contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
 import { releaseVoids } from './decide'
 import { startOver } from './direct-peers'
 import type { Confirmed } from './field-join'
-import { gainsOf, withGains } from './field-join'
+import { forcedGains, withGains } from './field-join'
 import { claimOf } from './follow'
 import { addHolds, heldInStream, isTrusted, receiveHeld, receiveHold, repeatHolds } from './holds'
 import { limitError, limitsFor } from './incoming'
@@ -67,11 +75,12 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
   }
 }
 
-/** Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a new dispute. */
+/** Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a dispute or another form. */
 function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
   const { ledger, unsavedVoids } = context.outbox[of]
   const news = subtractContexts(voids, ledger.voids)
-  if (!contextsDisjoint(news, context[of].sync.replica.seen) || !haveSameDisputes(news, emptyContext())) return false
+  const { seen } = context[of].sync.replica
+  if (!contextsDisjoint(news, seen) || disputesIn(news).length > 0 || hasOtherForm({ seen, ledger }, news)) return false
   if (hasDots(news)) {
     addVoids(context, settings[of], news)
     publishVoids(context, of, news)
@@ -86,7 +95,10 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
 }
 
 const canMerge = (a: Omit<Claim, 'lacks'>, b: Omit<Claim, 'lacks'>): boolean =>
-  haveSameVerdicts(a, b) && haveSameDisputes(a.ledger.voids, b.ledger.voids) && haveSameMissing(a.ledger, b.ledger)
+  haveSameVerdicts(a, b) &&
+  haveSameForms(a, b) &&
+  haveSameDisputes(a.ledger.voids, b.ledger.voids) &&
+  haveSameMissing(a.ledger, b.ledger)
 
 function compare(
   context: StepContext,
@@ -144,6 +156,7 @@ function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
 
 /** The result of joining whole states. */
 interface Joined extends Confirmed {
+  /** True for two verdicts. Two forms of an accepted change need no report: either is right. */
   readonly isDisputed: boolean
 }
 
@@ -157,17 +170,23 @@ function joinedState(
   const { type } = settings[of]
   const ours = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
   const offer = { delta: version, ledger: theirs, lacks: noFields }
-  const { replica, ledger } = withGains(type, ours, offer, gainsOf(type, ours, offer, true), noFields)
-  const isDisputed = !haveSameVerdicts(
+  // Both servers must keep the same content, so the last dispute that only one of them knows decides.
+  const [onlyOurs, onlyTheirs] = [disputesOnlyIn(ours.ledger, theirs), disputesOnlyIn(theirs, ours.ledger)]
+  const [gains, hasConflict] = forcedGains(type, ours, offer, (onlyTheirs.at(-1) ?? '') > (onlyOurs.at(-1) ?? ''))
+  const { replica, ledger } = withGains(type, ours, offer, gains, noFields)
+  const versions = [
     { seen: version.seen, ledger: theirs },
     { seen: ours.replica.seen, ledger: ours.ledger },
-  )
-  const voids = [theirs.voids, isDisputed ? newDispute(context) : emptyContext()].reduce(
-    joinContexts,
-    ours.ledger.voids,
-  )
+  ] as const
+  const isDisputed = !haveSameVerdicts(...versions)
+  // If one side knows all disputes of the other and more, its marks already stand for its content.
+  const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
+  const isNew = isDisputed || !haveSameForms(...versions) || (hasConflict && isTie)
+  const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)
   return { replica, ledger: { ...ledger, voids }, isDisputed }
 }
+
+const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(subtractContexts(a.voids, b.voids))
 
 const newDispute = ({ moment }: StepContext): CausalContext =>
   rangeContext(replicaId(disputeName, lifeIn(moment)), 1, 1)

@@ -12,6 +12,7 @@ import {
 } from '../../core/clock/causal-context'
 import { isInitialWriter } from '../../core/clock/initial-writer'
 import { mapReplicas } from '../../core/clock/replica-map'
+import { hashWriter } from '../../core/codec/hash-writer'
 import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import type { Delta, Replica } from '../../replica/replica'
 import { emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'
@@ -50,25 +51,47 @@ export const hasNewDots = ({ replica, ledger }: Confirmed, offer: Offer, field: 
   !hasField(offer.lacks, field) &&
   !contextLeq(contextIn(offer.delta.seen, offer.ledger, field), contextIn(replica.seen, ledger, field))
 
-/** Joins each field with its own contexts, and returns those that change. With `isForced`, also those without new dots. */
-export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer, isForced = false): readonly Gain[] {
-  const { replica, ledger } = held
+/** Joins each field that has new dots with its own contexts, and returns those that change. */
+export function gainsOf(type: AnyCrdt, { replica, ledger }: Confirmed, offer: Offer): readonly Gain[] {
   const { delta } = offer
   return fieldsAcross(type, replica.state, delta.state).flatMap(field => {
-    if (isForced ? hasField(offer.lacks, field.name) : !hasNewDots(held, offer, field.name)) return []
-    const [ours, theirs] = [
-      contextIn(replica.seen, ledger, field.name),
-      contextIn(delta.seen, offer.ledger, field.name),
-    ]
-    const next: unknown = field.type.join(
-      field.parts[0],
-      field.parts[1],
-      ours,
-      delta.names ? namedSeen(theirs) : theirs,
-      null,
-    )
+    const ours = contextIn(replica.seen, ledger, field.name)
+    const theirs = contextIn(delta.seen, offer.ledger, field.name)
+    if (hasField(offer.lacks, field.name) || contextLeq(theirs, ours)) return []
+    const seen = delta.names ? namedSeen(theirs) : theirs
+    const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
     return next === field.parts[0] ? [] : [{ ...field, next }]
   })
+}
+
+/**
+ * Joins all fields of two whole states, which may have other content under the same dots. A join then keeps that of its first
+ * argument, so its order is a *conflict*, which `takesTheirs` decides.
+ */
+export function forcedGains(
+  type: AnyCrdt,
+  { replica, ledger }: Confirmed,
+  offer: Offer,
+  takesTheirs: boolean,
+): readonly [gains: readonly Gain[], hasConflict: boolean] {
+  let hasConflict = false
+  const gains = fieldsAcross(type, replica.state, offer.delta.state).flatMap(field => {
+    const ours = contextIn(replica.seen, ledger, field.name)
+    const theirs = contextIn(offer.delta.seen, offer.ledger, field.name)
+    const kept: unknown = field.type.join(field.parts[0], field.parts[1], ours, theirs, null)
+    const taken: unknown = field.type.join(field.parts[1], field.parts[0], theirs, ours, null)
+    const differs = kept !== taken && hashOf(field.type, kept) !== hashOf(field.type, taken)
+    hasConflict ||= differs
+    const next = differs && takesTheirs ? taken : kept
+    return next === field.parts[0] ? [] : [{ ...field, next }]
+  })
+  return [gains, hasConflict]
+}
+
+function hashOf(type: AnyCrdt, state: unknown): number {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.hash()
 }
 
 /** Returns the state with some gains. All dots of the offer count as seen, and are missing in the fields `refused`. */

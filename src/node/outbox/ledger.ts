@@ -80,10 +80,7 @@ export function readLedger(head: ByteReader): Ledger {
     : emptyLedger
 }
 
-/**
- * An authority counts the changes that it rebases or restamps, as voids of this name. If it loses such a change, it may give the same
- * dots another content the second time.
- */
+/** The start of the ids that mark rebased or restamped changes (`rewrites.ts`). */
 export const rewriteName = '~rewritten'
 
-export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(`${rewriteName}#`))
+export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(rewriteName))

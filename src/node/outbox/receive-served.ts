@@ -6,11 +6,12 @@ import { once } from '../../core/base/memo'
 import { joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
+import { hasOtherForm } from './agreement'
 import { arrangeAll, greet } from './arrange'
 import { forget } from './contacts'
 import { contactOf, setContact, setLink, setOutbox } from './context'
 import { refusesEarlier } from './direct-peers'
-import { endLink, endLinks, postAwait } from './follow'
+import { claimOf, endLink, endLinks, postAwait } from './follow'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
 import { addProvisional, passRepair, receiveEntries } from './neighbors'
@@ -67,7 +68,19 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     const whole = role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
     if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
   } else if (role === 'authority') receiveAsAuthority(context, settings, from, body)
-  else if (role === 'follower') receiveAsFollower(context, settings, from, body)
+  else if (role === 'follower')
+    receiveAsFollower(
+      context,
+      settings,
+      from,
+      claimsOtherForm(context, settings, from, body) ? { kind: 'again' } : body,
+    )
+}
+
+/** Returns true if a second source marks a change that this follower has in another form. The two must then compare again. */
+function claimsOtherForm(context: StepContext, settings: OutboxSettings, from: string, body: Body): boolean {
+  const isOpen = contactOf(context, from).source?.isOpen === true
+  return isOpen && body.kind === 'voids' && hasOtherForm(claimOf(context, settings[body.of]), body.dots)
 }
 
 function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {

@@ -7,6 +7,7 @@
 
 import { show } from '../../core/base/error'
 import {
+  type CausalContext,
   contextLeq,
   contextsDisjoint,
   emptyContext,
@@ -58,11 +59,11 @@ import type { Reason, Repair } from './messages'
 import { joinOf } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import { guarded, showJoined } from './receive'
+import { markedDots, markersFor, markersOf } from './rewrites'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
-import type { Checked } from './state'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
@@ -76,7 +77,8 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
   const sent = decode(type, repair.bytes, limitsFor(context, settings, from, of))
   const isSameEdition = editionOf(sent.seen) === editionOf(held.replica.seen)
-  const delta = withFittingStamps(judging, held.replica, isSameEdition ? sent : withoutEdition(type, sent))
+  const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
+  const delta = withFittingStamps(judging, held.replica, unfitted)
   const voids = joinContexts(repair.ledger.voids, commonDots(repair.unverified, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
   const lacks = unite(repair.lacks, lacksFor(context, settings[of], from))
@@ -140,7 +142,25 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const all = [...refusals, ...hiddenRefusals(type, held, offer, repair.lacks)]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
-  adopt(judging, held, next, delta, repair.unverified)
+  const form = delta.state !== unfitted.state ? 'restamped' : isWhole ? 'whole' : 'partial'
+  adopt(judging, held, withMarkers(held, next, repair.ledger.voids, form), delta, repair.unverified)
+}
+
+/**
+ * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because its entries may
+ * fill the rest of a partial one in another form.
+ */
+function withMarkers(
+  held: Confirmed,
+  next: Confirmed,
+  theirs: CausalContext,
+  form: 'restamped' | 'whole' | 'partial',
+): Confirmed {
+  const news = authoredDots(subtractContexts(next.replica.seen, held.replica.seen))
+  const own = form === 'restamped' ? news : markedDots(subtractContexts(held.ledger.voids, theirs), news)
+  const kept = form === 'whole' ? markersFor(theirs, news) : emptyContext()
+  const voids = [kept, markersOf(held.replica.id, own)].reduce(joinContexts, next.ledger.voids)
+  return { ...next, ledger: { ...next.ledger, voids } }
 }
 
 /** Warns once per connection. Each later repair of that client has the refused changes too. */
@@ -312,16 +332,20 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   )
   const lost = end < 0 ? entries : entries.slice(0, end)
   let held = before
-  for (const entry of lost) {
+  for (let at = 0; at < lost.length; at++) {
+    const entry = lost[at] as Entry
     if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
-    const next = filled(judging, held, entry)
-    if ('replica' in next) held = next
+    const alone = filled(judging, held, entry)
+    if ('replica' in alone) held = alone
+    else if (held !== before) break
     else {
-      if (held === before) held = filledAsOne(judging, before, lost) ?? before
-      if (held !== before) break
-      setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-      post(context, from, { kind: 'drop', of, reason: { dots: dotsOf(entry.delta), ...next } })
-      return
+      const together = filledTogether(judging, held, lost.slice(at))
+      if (together === undefined) {
+        setLink(context, from, of, { isBlocked: true, resend: 'asked' })
+        post(context, from, { kind: 'drop', of, reason: { dots: dotsOf(entry.delta), ...alone } })
+        return
+      }
+      held = together
     }
   }
   note(context, 'missing fields filled')
@@ -329,12 +353,17 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
 }
 
 /** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
-function filled(judging: Judging, held: Confirmed, { delta, isVoid }: Checked): Confirmed | Rejection {
+function filled(
+  judging: Judging,
+  held: Confirmed,
+  { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
+): Confirmed | Rejection {
   const { settings, of } = judging
   const { type } = settings[of]
   // Later insertions may hang on the tombstones of a lost blank, which needs no permission.
   const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
-  if (settings.options.isRelayed || (isVoid && !isBlank)) return { reason: otherVerdicts, data: [] }
+  // A vetoed entry is not in the form that was accepted.
+  if (settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank)) return { reason: otherVerdicts, data: [] }
   const fitting = withFittingStamps(judging, held.replica, delta)
   const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
   const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
@@ -346,15 +375,22 @@ function filled(judging: Judging, held: Confirmed, { delta, isVoid }: Checked): 
   )
 }
 
-/** Restores the entries before the first blank together. The server may have accepted them so, although the first is forbidden alone. */
-function filledAsOne(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
+/**
+ * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a run,
+ * although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each check costs a join.
+ */
+function filledTogether(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
   const { type } = judging.settings[judging.of]
   const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
   const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
-  const run = end < 0 ? open : open.slice(0, end)
-  const next = run.length > 1 ? filled(judging, held, { delta: joinOf(type, run), isVoid: false }) : undefined
-  return next && 'replica' in next ? next : undefined
+  for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
+    const next = filled(judging, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
+    if ('replica' in next) return next
+  }
+  return undefined
 }
+
+const shortRunMax = 8
 
 function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
   return safeBlank(judging, replicaOf(replica.id, withoutDots(replica, dotsOf(delta)), emptyDeltaLog()), delta).delta

@@ -81,7 +81,7 @@ export function settleOutbox(
   const found: Reason[] = []
   let pass = withLoss(type, startPass(start, ledger.voids, open), baseLedger)
   let outbox = emptyOutbox(endOf(before))
-  // The rejected changes in hidden fields, and their join.
+  // The rejected changes in hidden fields. Their join spares most entries a check against each.
   const hidden: Delta<AnyCrdt>[] = []
   let rejected = emptyDelta(type)
   // A connected authority has decided about a whole submit, and confirms it next.

@@ -20,7 +20,15 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { setLacks } from '../replicated/lacks'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
-import { agree, hasLostRewrite, joinLedgers, listedFields, withoutHidden } from './agreement'
+import {
+  agree,
+  hasLostRewrite,
+  haveSameForms,
+  haveSameVerdicts,
+  joinLedgers,
+  listedFields,
+  withoutHidden,
+} from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
 import { emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
@@ -137,11 +145,14 @@ function verdictOn(
   const isEmpty = !hasDots(ours.seen)
   const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [] }
   const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
+  // A new client knows the ledger of its first server before it has any data.
+  const isOtherServer = (): boolean =>
+    context.outbox.role === 'authority' && !(haveSameVerdicts(theirs, ours) && haveSameForms(theirs, ours))
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&
       (isMutual || !hasLostRewrite(theirs.ledger, ledger))
-    : canReset || covers(lacks, theirs.lacks)
+    : canReset || (covers(lacks, theirs.lacks) && !isOtherServer())
   if (fits && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))

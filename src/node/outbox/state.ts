@@ -246,7 +246,7 @@ export interface Parked {
 }
 
 export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
-  /** True if it has entries that the authority has rebased or restamped. */
+  /** True if it has entries that the authority has rebased or restamped, or is a blank that it has emptied. */
   readonly isRewritten?: boolean
 }
 
