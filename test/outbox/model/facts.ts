@@ -100,10 +100,11 @@ export class Facts {
     const repeated = (change.reverts ?? []).flatMap(({ effects }) =>
       effects.flatMap(({ field, adds }) => adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])),
     )
-    // Behind an edge, an undo restores another user's rejected value even if a concurrent write then hides it.
-    const hidden = (hasEdge(this.schedule) ? (change.reverts ?? []) : [])
-      .flatMap(({ effects }) => effects.filter(({ field }) => this.traitsOf(field).isLww))
+    // A change that had removed a rejected write cannot be undone, even if a concurrent write hides what the undo restores.
+    const hidden = (change.reverts ?? [])
+      .flatMap(({ effects }) => effects)
       .flatMap(({ field, removes }) => removes.flatMap(token => creators.get(keyOf(field, token)) ?? []))
+      .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule))
     // The undo of such a write also restores the writes that had lost to that value.
     const losers = (change.reverts ?? []).flatMap(reverted =>
       reverted.effects
