@@ -141,4 +141,47 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, sch
       expect(w.warnings).toEqual([])
     }),
   )
+
+  test(
+    'a server that restarts from its export still agrees with an unrelated one about a lowered change',
+    story(true, async w => {
+      const [atA, atB] = [w.address(), w.address()]
+      const start = () => w.serve(schema, { replica: 'a', members: [], peers: [atA] })
+      const [first, b] = [await start(), await w.serve(schema, { replica: 'b', members: [], peers: [atB] })]
+      const toA = atA.line()
+      const bridge = await w.open(schema, { peers: [toA, atB.line()] })
+      await w.open(schema, { name: 'fast', disk: await fastWrite(w, yearMs), peers: [atA.line()] })
+      await w.pass(5000)
+      const bytes = first.export()
+      toA.cut()
+      await w.close(first)
+      const a = await start()
+      a.import(bytes)
+      toA.heal()
+      await w.pass(5000)
+      for (const store of [a, b]) store.total.change(total => total.increment())
+      await w.pass(5000)
+      expect([[a, b, bridge].map(({ total }) => total.value), w.warnings]).toEqual([[2, 2, 2], []])
+    }),
+  )
+
+  test(
+    'a server takes the changes of an unrelated one with a fast clock unchanged, once its own time has come',
+    story(true, async w => {
+      const [atA, atB] = [w.address(), w.address()]
+      const a = await w.serve(schema, { replica: 'a', members: [], peers: [atA], aheadMs: 10 * minuteMs })
+      const b = await w.serve(schema, { replica: 'b', members: [], peers: [atB] })
+      const toB = atB.line()
+      await w.open(schema, { peers: [atA.line(), toB] })
+      a.title.change(title => title.set('early'))
+      await w.pass(5000)
+      expect([b.title.value, w.warnings]).toEqual(['', [expect.stringContaining('too far ahead')]])
+      b.title.change(title => title.set('between'))
+      toB.cut()
+      await w.pass(6 * minuteMs)
+      toB.heal()
+      await w.pass(60_000)
+      expect([a.title.value, b.title.value]).toEqual(['early', 'early'])
+    }),
+  )
 })

@@ -156,7 +156,7 @@ function join(
     cancelResets(context, settings)
   }
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
-  if (exported !== undefined) importVoids(context, settings, of, exported.voids)
+  if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
   requestReplicated(context, settings, event)
   const last = context.effects.at(-1)
   if (last?.kind === 'reply' && last.outcome.kind !== 'ok') {

@@ -67,6 +67,7 @@ import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './sour
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
 const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
+const tooEarly = "Their time is too far ahead of this server's clock."
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(judging: Judging, repair: Repair, isDue = false): void {
@@ -79,6 +80,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const isSameEdition = editionOf(sent.seen) === editionOf(held.replica.seen)
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
   const delta = withFittingStamps(judging, held.replica, unfitted)
+  const isRestamped = delta.state !== unfitted.state
   const voids = joinContexts(repair.ledger.voids, commonDots(repair.unverified, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
   const lacks = unite(repair.lacks, lacksFor(context, settings[of], from))
@@ -114,8 +116,9 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     isDue || isRepeated || hasWaited
       ? 0
       : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
-  if (repair.isPassedOn && !isWhole) {
-    refusePassedOn(judging, refusals)
+  // The other server's changes are final, so they must not get another form here.
+  if (repair.isPassedOn && (!isWhole || isRestamped)) {
+    refusePassedOn(judging, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)
     return
   }
   setLink(context, from, of, {
@@ -142,15 +145,16 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const all = [...refusals, ...hiddenRefusals(type, held, offer, repair.lacks)]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
-  const form = delta.state !== unfitted.state ? 'restamped' : isWhole ? 'whole' : 'partial'
-  adopt(judging, held, withMarkers(held, next, repair.ledger.voids, form), delta, repair.unverified)
+  const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'
+  adopt(judging, held, withMarkers(judging, held, next, repair.ledger.voids, form), delta, repair.unverified)
 }
 
 /**
- * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because its entries may
- * fill the rest of a partial one in another form.
+ * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because entries may fill
+ * the rest of a partial one in another form.
  */
 function withMarkers(
+  { settings }: Judging,
   held: Confirmed,
   next: Confirmed,
   theirs: CausalContext,
@@ -158,8 +162,10 @@ function withMarkers(
 ): Confirmed {
   const news = authoredDots(subtractContexts(next.replica.seen, held.replica.seen))
   const own = form === 'restamped' ? news : markedDots(subtractContexts(held.ledger.voids, theirs), news)
-  const kept = form === 'whole' ? markersFor(theirs, news) : emptyContext()
-  const voids = [kept, markersOf(held.replica.id, own)].reduce(joinContexts, next.ledger.voids)
+  const marked = joinContexts(next.ledger.voids, markersOf(held.replica.id, own))
+  const all = form === 'whole' ? joinContexts(marked, markersFor(theirs, news)) : marked
+  // A sender must not fill the ledger with the markers of invented servers.
+  const voids = all.ids.length > 2 * settings.limits.writersMax ? marked : all
   return { ...next, ledger: { ...next.ledger, voids } }
 }
 

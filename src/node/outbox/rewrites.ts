@@ -55,17 +55,12 @@ export function markedDots(voids: CausalContext, dots: CausalContext): CausalCon
   return commonDots(dots, contextOfDots(named))
 }
 
-/** A peer must not fill a ledger with the markers of invented servers. */
-const markersPerWriterMax = 8
-
 /** Returns the markers in `voids`, as far as they name `dots`. */
 export function markersFor(voids: CausalContext, dots: CausalContext): CausalContext {
   const markers = markersByWriter(voids)
   if (markers.size === 0) return emptyContext()
   const wanted = dots.ids.flatMap((id, at) =>
-    (markers.get(hashOf(id)) ?? [])
-      .slice(0, markersPerWriterMax)
-      .map(([marker]): Marker => [marker, dots.values[at] as Runs]),
+    (markers.get(hashOf(id)) ?? []).map(([marker]): Marker => [marker, dots.values[at] as Runs]),
   )
   return commonDots(voids, replicaMapOf(wanted))
 }

@@ -32,7 +32,7 @@ export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMer
   const entries = isApart ? allEntries(type, follower.outbox, schemasOf(state)) : []
   return {
     version,
-    voids: isMerged ? emptyContext() : commonDots(ledger.voids, version.seen),
+    voids: isMerged ? emptyContext() : ledger.voids,
     entries: entries.filter(({ delta }) => !contextLeq(dotsOf(delta), version.seen)),
   }
 }
@@ -49,10 +49,22 @@ export function settledHere(
   return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
 }
 
-/** Adds the voids of an import to the ledger. It must precede their blanks. */
-export function importVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): void {
-  const { ledger } = context.outbox[of]
-  const news = subtractContexts(subtractContexts(voids, ledger.voids), shownOf(context, of).seen)
+/**
+ * Adds the voids among some imported dots to the ledger. It must precede their blanks. Only an empty store takes the other voids too,
+ * such as markers, because another one may have their changes in another form.
+ */
+export function importVoids(
+  context: StepContext,
+  settings: OutboxSettings,
+  of: DataClass,
+  voids: CausalContext,
+  dots: CausalContext,
+): void {
+  const { seen } = shownOf(context, of)
+  const news = subtractContexts(
+    hasDots(seen) ? commonDots(voids, subtractContexts(dots, seen)) : voids,
+    context.outbox[of].ledger.voids,
+  )
   if (!hasDots(news)) return
   addVoids(context, settings[of], news)
   if ([...context.outbox.contacts.values()].some(({ isSink }) => isSink))
@@ -73,7 +85,7 @@ export function importEntries(
     const { follower } = context.outbox[of]
     if (shown === before) continue
     if (follower === undefined) {
-      if (entry.isVoid) importVoids(context, settings, of, dotsOf(entry.delta))
+      if (entry.isVoid) importVoids(context, settings, of, dotsOf(entry.delta), dotsOf(entry.delta))
       keepOwn(context, settings[of], shown, entry.delta)
     } else {
       setFollower(context, of, {
