@@ -88,13 +88,14 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
 
 /**
  * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could use up those dots
- * anyway, by forwarding a change under them. An entry that an edge has passed on is left to its author.
+ * anyway, by forwarding a change under them. An entry that an edge has passed on is left to its author, unless it is a blank:
+ * the edge has asked for that void, and the sender's insertions may hang on its tombstones.
  */
-export function mayVoid(judging: Judging, { delta, isForeign }: Entry): boolean {
+export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): boolean {
   const { context, from } = judging
   const { name } = replicaIdParts(authorOf(delta))
   const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
-  return isAuthor || (!isForeign && permissionProblem(judging, []) === undefined)
+  return isAuthor || ((!isForeign || isVoid) && permissionProblem(judging, []) === undefined)
 }
 
 /** Voids take room too, and may exceed the limits by a quarter. */
