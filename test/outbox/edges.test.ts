@@ -46,6 +46,29 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'text next to a change that the edge has forbidden counts if its client goes to the central server',
+    story(hasRoles, async w => {
+      const [at, uplink, direct] = [w.address(), w.at.line(), w.at.line()]
+      const server = await w.serve(schema, { rules })
+      await w.serve(schema, { replica: 'edge', peers: [at, uplink], rules })
+      const toEdge = at.line()
+      direct.cut()
+      const ann = await w.open(schema, { name: 'ann', peers: [toEdge, direct] })
+      const bob = await w.open(schema, { name: 'bob', peers: [at.line()] })
+      await w.pass(1000)
+      uplink.cut()
+      bob.transaction(of, ({ note, tags }) => [note.insert(0, 'hidden'), tags.add('bad')])
+      await w.pass(1000)
+      const receipt = ann.note.change(note => note.insert(0, 'kept'))
+      await w.pass(1000)
+      toEdge.cut()
+      direct.heal()
+      await w.pass(30_000)
+      expect([await w.reached(receipt, 'majority'), server.note.value]).toEqual(['ok', 'kept'])
+    }),
+  )
+
+  test(
     'an edge delivers what it has accepted after a crash, although the client is gone',
     story(hasRoles, async w => {
       const { server, edge, openEdge, client, uplink } = await behindEdge(w)
