@@ -204,9 +204,7 @@ export class Facts {
       (this.isRevivedByBackup(other) &&
         (this.history.statistics.has(otherVerdicts) || [...other.shownBy.keys()].some(({ isLast }) => isLast)))
     // Several servers refuse such a repair as a whole, and record no missing dots.
-    const isReported =
-      serversOf(this.schedule.topology).length > 1 ||
-      this.history.warnings.some(text => text.includes('may lack changes'))
+    const isReported = serversOf(this.schedule.topology).length > 1 || this.hasWarnedOfLoss()
     return (
       isReported &&
       this.lossesOf(change).length > 0 &&
@@ -258,6 +256,10 @@ export class Facts {
     const home = homeOf(this.schedule, user)
     const moves = steps.flatMap(step => (step.do === 'move' && step.by.startsWith(user) ? step.to : []))
     return hasEdge(this.schedule) && moves.some(server => server !== home)
+  }
+
+  hasWarnedOfLoss(): boolean {
+    return this.history.warnings.some(text => text.includes('may lack changes'))
   }
 
   /** Returns true if a server has warned that a field may lack changes. */

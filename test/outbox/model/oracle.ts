@@ -101,10 +101,12 @@ class Oracle {
       return 'open'
     }
     const isDurable = facts.isDurable(change)
-    // Without an edge, the first answer would have been final.
+    // Without an edge, the first answer would have been final. A partial repair makes the receipts of all its changes `unknown`.
+    const mayBeUnknown =
+      answers.length > 0 || facts.hasReadLists() || (!change.life.survives && facts.hasWarnedOfLoss())
     const isAnswered =
       answers.some(({ isProvisional }) => !isProvisional) ||
-      (change.isReportedLost && losses.length > 0 && (answers.length > 0 || facts.hasReadLists()))
+      (change.isReportedLost && losses.length > 0 && mayBeUnknown)
     if (isDurable && !isAnswered && change.life.user !== 'server')
       history.find('stalled', `the receipt of ${text} never resolves`)
     if (isVisible || isConfirmed || (isDurable && (success || change.life.user === 'server'))) return 'yes'
