@@ -230,11 +230,11 @@ export class Facts {
       (change.isReportedDropped ? undefined : change.rejection?.atMs)
     const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
-    // A removal or a repeated add leaves no token that shows its acceptance. It counts if the server has warned, and if it was allowed
+    // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the server has warned, and if it was allowed
     // until the loss or the server has named a dispute.
     const wasAllowed = (untilMs: number): boolean =>
       change.effects.every(({ field, adds }) =>
-        adds.every(token => this.changesThat('adds', field, token)[0] !== change),
+        adds.every(token => this.changesThat('adds', field, token).length > 1),
       ) &&
       (this.isAlwaysPermitted(change, change.life.user, untilMs) || this.history.statistics.has(otherVerdicts)) &&
       this.fieldsOf(change).some(field => this.isReportedIncomplete(field))
