@@ -46,18 +46,28 @@ export type Gain = FieldParts & { readonly next: unknown }
 export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
   subtractContexts(seen, missingIn(ledger, field))
 
+/** Returns the dots that a version and an offer really have in a field. */
+const contextsIn = (
+  { replica, ledger }: Confirmed,
+  offer: Offer,
+  field: string,
+): readonly [ours: CausalContext, theirs: CausalContext] => [
+  contextIn(replica.seen, ledger, field),
+  contextIn(offer.delta.seen, offer.ledger, field),
+]
+
 /** Returns true if an offer has dots in a field that a version lacks there. */
-export const hasNewDots = ({ replica, ledger }: Confirmed, offer: Offer, field: string): boolean =>
-  !hasField(offer.lacks, field) &&
-  !contextLeq(contextIn(offer.delta.seen, offer.ledger, field), contextIn(replica.seen, ledger, field))
+export function hasNewDots(held: Confirmed, offer: Offer, field: string): boolean {
+  const [ours, theirs] = contextsIn(held, offer, field)
+  return !hasField(offer.lacks, field) && !contextLeq(theirs, ours)
+}
 
 /** Joins each field that has new dots with its own contexts, and returns those that change. */
-export function gainsOf(type: AnyCrdt, { replica, ledger }: Confirmed, offer: Offer): readonly Gain[] {
+export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly Gain[] {
   const { delta } = offer
-  return fieldsAcross(type, replica.state, delta.state).flatMap(field => {
-    const ours = contextIn(replica.seen, ledger, field.name)
-    const theirs = contextIn(delta.seen, offer.ledger, field.name)
-    if (hasField(offer.lacks, field.name) || contextLeq(theirs, ours)) return []
+  return fieldsAcross(type, held.replica.state, delta.state).flatMap(field => {
+    if (!hasNewDots(held, offer, field.name)) return []
+    const [ours, theirs] = contextsIn(held, offer, field.name)
     const seen = delta.names ? namedSeen(theirs) : theirs
     const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
     return next === field.parts[0] ? [] : [{ ...field, next }]
@@ -70,14 +80,13 @@ export function gainsOf(type: AnyCrdt, { replica, ledger }: Confirmed, offer: Of
  */
 export function forcedGains(
   type: AnyCrdt,
-  { replica, ledger }: Confirmed,
+  held: Confirmed,
   offer: Offer,
   takesTheirs: boolean,
 ): readonly [gains: readonly Gain[], hasConflict: boolean] {
   let hasConflict = false
-  const gains = fieldsAcross(type, replica.state, offer.delta.state).flatMap(field => {
-    const ours = contextIn(replica.seen, ledger, field.name)
-    const theirs = contextIn(offer.delta.seen, offer.ledger, field.name)
+  const gains = fieldsAcross(type, held.replica.state, offer.delta.state).flatMap(field => {
+    const [ours, theirs] = contextsIn(held, offer, field.name)
     const kept: unknown = field.type.join(field.parts[0], field.parts[1], ours, theirs, null)
     const taken: unknown = field.type.join(field.parts[1], field.parts[0], theirs, ours, null)
     const differs = kept !== taken && hashOf(field.type, kept) !== hashOf(field.type, taken)
