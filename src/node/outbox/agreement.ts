@@ -12,9 +12,9 @@ import {
 } from '../../core/clock/causal-context'
 import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
-import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingIn } from './ledger'
+import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingAnywhere, missingIn } from './ledger'
 import type { Claim } from './messages'
-import { namesAny } from './rewrites'
+import { markersFor, namesAny } from './rewrites'
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
 
@@ -33,9 +33,9 @@ export function haveSameVerdicts(a: Version, b: Version): boolean {
 export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): boolean =>
   namesAny(subtractContexts(voids, ledger.voids), seen)
 
-/** Returns true if no change is rebased or restamped differently in two versions. */
-export const haveSameForms = (a: Version, b: Version): boolean =>
-  !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
+/** Returns true if two versions have the same verdicts, and no change is rebased or restamped differently in them. */
+export const haveSameDecisions = (a: Version, b: Version): boolean =>
+  haveSameVerdicts(a, b) && !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
 
 /** Each join of versions with different verdicts or forms is marked by a void of this name (`equal-servers.ts`). */
 export const disputeName = '~disputed'
@@ -67,8 +67,7 @@ export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (s
 export function haveSameHistory(a: Version, b: Version): boolean {
   // Data with retired writers cannot be merged with data that still has them.
   return (
-    haveSameVerdicts(a, b) &&
-    haveSameForms(a, b) &&
+    haveSameDecisions(a, b) &&
     editionOf(a.seen) === editionOf(b.seen) &&
     haveSameDisputes(a.ledger.voids, b.ledger.voids)
   )
@@ -78,6 +77,17 @@ export function haveSameHistory(a: Version, b: Version): boolean {
 export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
   return haveSameHistory(a, b) && missSameDots(a, b, lacks)
 }
+
+/** Returns true if neither version contradicts the ledger of the other, also about dots that the other has not received yet. */
+export function canCombine(a: Version, b: Version, lacks: FieldSet): boolean {
+  const [x, y] = [withMissingDots(a), withMissingDots(b)]
+  return haveSameDecisions(x, y) && missSameDots(x, y, lacks)
+}
+
+const withMissingDots = ({ seen, ledger }: Version): Version => ({
+  seen: joinContexts(seen, missingAnywhere(ledger)),
+  ledger,
+})
 
 /** Returns true if the same common dots are missing from two versions, in each field outside `lacks`. */
 export function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
@@ -94,6 +104,12 @@ export function joinLedgers({ seen, ledger }: Version, other: Ledger): Ledger {
   return ledgerOf(joinContexts(ledger.voids, other.voids), [...ledger.missing.keys(), ...other.missing.keys()], field =>
     joinContexts(missingIn(ledger, field), subtractContexts(missingIn(other, field), seen)),
   )
+}
+
+/** Returns what a ledger says about some dots. */
+export function ledgerWithin(ledger: Ledger, dots: CausalContext): Ledger {
+  const voids = joinContexts(commonDots(ledger.voids, dots), markersFor(ledger.voids, dots))
+  return ledgerOf(voids, ledger.missing.keys(), field => commonDots(missingIn(ledger, field), dots))
 }
 
 /** Returns a ledger that says nothing about hidden fields, not even their names. */

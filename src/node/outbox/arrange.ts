@@ -167,7 +167,7 @@ export function greet(context: StepContext, settings: OutboxSettings, name: stri
 }
 
 /** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
-export function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
+function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
   const { role, hello: last, contacts } = context.outbox
   if (!isNewRole && role !== 'follower') return
   const hello = ownHello(context, settings)

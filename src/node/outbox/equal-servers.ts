@@ -31,8 +31,8 @@ import {
   disputeName,
   disputesIn,
   hasOtherForm,
+  haveSameDecisions,
   haveSameDisputes,
-  haveSameForms,
   haveSameMissing,
   haveSameVerdicts,
 } from './agreement'
@@ -95,10 +95,7 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
 }
 
 const canMerge = (a: Omit<Claim, 'lacks'>, b: Omit<Claim, 'lacks'>): boolean =>
-  haveSameVerdicts(a, b) &&
-  haveSameForms(a, b) &&
-  haveSameDisputes(a.ledger.voids, b.ledger.voids) &&
-  haveSameMissing(a.ledger, b.ledger)
+  haveSameDecisions(a, b) && haveSameDisputes(a.ledger.voids, b.ledger.voids) && haveSameMissing(a.ledger, b.ledger)
 
 function compare(
   context: StepContext,
@@ -181,7 +178,7 @@ function joinedState(
   const isDisputed = !haveSameVerdicts(...versions)
   // If one side knows all disputes of the other and more, its marks already stand for its content.
   const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
-  const isNew = isDisputed || !haveSameForms(...versions) || (hasConflict && isTie)
+  const isNew = !haveSameDecisions(...versions) || (hasConflict && isTie)
   const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)
   return { replica, ledger: { ...ledger, voids }, isDisputed }
 }

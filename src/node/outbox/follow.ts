@@ -229,5 +229,5 @@ export function adoptLedger(context: StepContext, settings: OutboxSettings, of: 
     settings.settling().settleOutbox(context, settings, of)
   const news = subtractContexts(ledger.voids, before.voids)
   if (hasPending && hasRewrite(news)) setFollower(context, of, { isExact: false })
-  if (hasDots(news) && context.outbox.contacts.size > 1) settings.serving().publishVoids(context, of, news)
+  if (hasDots(news) && context.outbox.isServing) settings.serving().publishVoids(context, of, news)
 }

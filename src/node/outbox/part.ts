@@ -198,10 +198,8 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
   const { upstream } = context.outbox
   const isOpen = upstream !== undefined && contactOf(context, upstream).source?.isOpen
   for (const of of classes)
-    if (isOpen && followerOf(context, of).reset !== undefined) {
+    if (isOpen && followerOf(context, of).reset !== undefined)
       settings.settling().finishReset(context, settings, of, upstream)
-      if (isServing) settings.serving().announce(context, settings)
-    }
   if (isServing) settings.serving().tendNeighbors(context, settings, before)
   // Half the time, because the authority gathers again before it broadcasts.
   const gatherMs = settings.batchMs / 2

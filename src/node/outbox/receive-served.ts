@@ -6,19 +6,19 @@ import { once } from '../../core/base/memo'
 import { joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
-import { hasOtherForm } from './agreement'
 import { arrangeAll, greet } from './arrange'
 import { forget } from './contacts'
 import { contactOf, setContact, setLink, setOutbox } from './context'
 import { refusesEarlier } from './direct-peers'
-import { claimOf, endLink, endLinks, postAwait } from './follow'
+import { endLink, endLinks, postAwait } from './follow'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
 import { addProvisional, passRepair, receiveEntries } from './neighbors'
-import { type Message, receiveAsFollower, receiveSync, showJoined } from './receive'
+import { type Message, showJoined } from './receive'
 import { assumedHello } from './roles'
 import { addAwaited } from './saved-reports'
 import type { OutboxSettings } from './settings'
+import { receiveFittingBody, receiveFittingSync } from './several-sources'
 import { answerFollow, closeSink } from './source'
 import { type Contact, newContact } from './state'
 
@@ -42,7 +42,7 @@ export function route(context: StepContext, settings: OutboxSettings, from: stri
   if (isDirect) {
     if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
   } else if (context.outbox.role === 'follower') {
-    if (source?.isOpen || isAcknowledging) receiveSync(context, settings, from, message)
+    if (source?.isOpen || isAcknowledging) receiveFittingSync(context, settings, from, message)
   } else if (isSink && message.sync.kind === 'changes')
     settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
   else if (isAcknowledging) hearMessage(context, settings, from, message)
@@ -68,19 +68,7 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     const whole = role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
     if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
   } else if (role === 'authority') receiveAsAuthority(context, settings, from, body)
-  else if (role === 'follower')
-    receiveAsFollower(
-      context,
-      settings,
-      from,
-      claimsOtherForm(context, settings, from, body) ? { kind: 'again' } : body,
-    )
-}
-
-/** Returns true if a second source marks a change that this follower has in another form. The two must then compare again. */
-function claimsOtherForm(context: StepContext, settings: OutboxSettings, from: string, body: Body): boolean {
-  const isOpen = contactOf(context, from).source?.isOpen === true
-  return isOpen && body.kind === 'voids' && hasOtherForm(claimOf(context, settings[body.of]), body.dots)
+  else if (role === 'follower') receiveFittingBody(context, settings, from, body)
 }
 
 function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {

@@ -63,12 +63,10 @@ export function receive(context: StepContext, settings: OutboxSettings, from: st
   } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
     settings.serving().route(context, settings, from, message)
   else if (message.to === 'outbox') receiveAsFollower(context, settings, from, message.body)
-  else if (contact.source?.isOpen) receiveSync(context, settings, from, message)
-}
-
-export function receiveSync(context: StepContext, settings: OutboxSettings, from: string, message: ClassMessage): void {
-  hearMessage(context, settings, from, message)
-  showJoined(context, settings)
+  else if (contact.source?.isOpen) {
+    hearMessage(context, settings, from, message)
+    showJoined(context, settings)
+  }
 }
 
 /** Updates what the application sees after confirmed state has grown. Returns false if it has not. */

@@ -34,6 +34,7 @@ import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
 import { rebuildShown } from './pending'
+import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
 import { settleAfterReset } from './settle'
 import type { Reset } from './state'
@@ -123,6 +124,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   replaceOnDisk(context, settings[of])
+  // Neighbors and other servers have waited for this.
+  arrange(context, settings)
 }
 
 /**

@@ -4,14 +4,15 @@
 
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { announce, arrangeAll, meet, termsOf } from './arrange'
+import { arrangeAll, meet, termsOf } from './arrange'
 import { endFollower } from './change-role'
 import { hideUnknown } from './direct-peers'
 import { tendNeighbors } from './neighbors'
 import { receiveAsNeighbor, route } from './receive-served'
 import { reportSaved, watchSaved } from './saved-reports'
 import type { OutboxSettings, Serving } from './settings'
-import { openMutual, publishVoids } from './source'
+import { openMutual } from './several-sources'
+import { publishVoids } from './source'
 import type { TimerName } from './state'
 import { mustWait, submitToAll } from './submit-to-all'
 
@@ -37,7 +38,6 @@ function advances(context: StepContext, settings: OutboxSettings, of: DataClass)
 export const serving: Serving = {
   meet,
   arrangeAll,
-  announce,
   termsOf,
   route,
   receiveAsNeighbor,

@@ -64,7 +64,6 @@ type Verdicts = BodyOf<'answer'>['verdicts']
 export interface Serving {
   readonly meet: Step<[peer: string, isAsking: boolean]>
   readonly arrangeAll: Step<[name?: string]>
-  readonly announce: Step<[]>
   readonly termsOf: Step<[name: string], Terms>
   readonly route: Step<[from: string, message: ClassMessage | OutboxMessage]>
   readonly receiveAsNeighbor: Step<[from: string, body: Body]>

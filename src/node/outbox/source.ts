@@ -17,26 +17,17 @@ import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { setLacks } from '../replicated/lacks'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
-import {
-  agree,
-  hasLostRewrite,
-  haveSameForms,
-  haveSameVerdicts,
-  joinLedgers,
-  listedFields,
-  withoutHidden,
-} from './agreement'
+import { agree, canCombine, hasLostRewrite, listedFields, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
-import { adoptLedger, claimOf, endLink, endLinks } from './follow'
+import { claimOf } from './follow'
 import { emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
-import type { BodyOf, Claim, Follow, Reason, Verdict } from './messages'
+import type { Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import type { Contact } from './state'
-import { newContact, newLink, type Source } from './state'
+import { newContact, newLink } from './state'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
@@ -145,15 +136,14 @@ function verdictOn(
   const isEmpty = !hasDots(ours.seen)
   const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [] }
   const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
-  // A new client knows the ledger of its first server before it has any data.
-  const isOtherServer = (): boolean =>
-    context.outbox.role === 'authority' && !(haveSameVerdicts(theirs, ours) && haveSameForms(theirs, ours))
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&
       (isMutual || !hasLostRewrite(theirs.ledger, ledger))
-    : canReset || (covers(lacks, theirs.lacks) && !isOtherServer())
-  if (fits && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
+    : canReset || covers(lacks, theirs.lacks)
+  // A follower with several sources keeps its ledger, which may name dots that it has not received yet.
+  const fitsLedger = !isMutual || canCombine(theirs, ours, unite(lacks, theirs.lacks))
+  if (fits && fitsLedger && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
     return { ...verdict, action: 'open', ledger: withoutHidden({ ...ledger, voids }, lacks), reasons }
@@ -163,36 +153,6 @@ function verdictOn(
   const known = hasDots(missingAnywhere(ledger)) ? emptyContext() : ours.seen
   if (hasNews && !hasRepaired) return { ...verdict, action: 'repair', seen: known }
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
-}
-
-/** Opens the sync with a second server, or with a neighbor while neither reaches a server. */
-export function openMutual(
-  context: StepContext,
-  settings: OutboxSettings,
-  from: string,
-  verdicts: BodyOf<'answer'>['verdicts'],
-): void {
-  const differing = classes.filter(of => !sameFields(verdicts[of].lacks, lacksOf(context, settings[of])))
-  if (differing.length > 0) {
-    // An empty store adopts the hidden fields of its neighbor. The other links have assumed the old ones.
-    if (context.outbox.upstream !== undefined || differing.some(of => hasDots(context[of].sync.replica.seen))) return
-    for (const of of differing) setLacks(context, settings, of, verdicts[of].lacks)
-    endLinks(context, settings)
-    return
-  }
-  const conflicts = (of: DataClass): boolean => {
-    const { seen, ledger } = claimOf(context, settings[of])
-    return !contextsDisjoint(subtractContexts(verdicts[of].ledger.voids, ledger.voids), seen)
-  }
-  if (classes.some(conflicts)) {
-    endLink(context, settings, from)
-    return
-  }
-  for (const of of classes)
-    adoptLedger(context, settings, of, joinLedgers(claimOf(context, settings[of]), verdicts[of].ledger))
-  setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true } })
-  const role = context.outbox.upstream === undefined ? undefined : 'server'
-  tellMachines(context, settings, { kind: 'connected', peer: from, role })
 }
 
 /** Only the sender, the author and equal servers learn why a change was rejected. */

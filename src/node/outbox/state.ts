@@ -197,6 +197,8 @@ export interface Source {
   readonly isOpen: boolean
   /** True if `follow` has carried the sync handshake. */
   readonly isGreeted: boolean
+  /** Its own ledgers. They are kept once those of the follower have other sources too. */
+  readonly ledgers?: { readonly [Of in DataClass]?: Ledger }
 }
 
 /** The entries of one class that travel between two stores. */

@@ -200,7 +200,7 @@ const starting =
     return async () => stop()
   }
 
-export function channel(time: Time): Channel {
+export function channel(time: Time, latencyMs = 1): Channel {
   const joined = new Set<Side>()
   const separated = new Set<string>()
   const links = new Set<{ readonly sides: readonly Side[]; readonly cut: () => void }>()
@@ -215,7 +215,7 @@ export function channel(time: Time): Channel {
           links.delete(link)
           time.after(retryMs, mesh)
         }
-        const link = { sides: [a, b], cut: connect(time, [a, b], () => 1, ended) }
+        const link = { sides: [a, b], cut: connect(time, [a, b], () => latencyMs, ended) }
         links.add(link)
       }
     })

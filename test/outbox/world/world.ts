@@ -43,7 +43,7 @@ export interface ServeOptions<S> extends RoomsOptions<S> {
 export interface World extends Time {
   readonly disk: (delayMs?: number) => Disk
   readonly address: () => Address
-  readonly channel: () => Channel
+  readonly channel: (latencyMs?: number) => Channel
   readonly relay: () => Relay
   readonly open: <const S>(schema: S, options?: OpenOptions) => Promise<Store<S>>
   readonly rooms: <const S>(schema: S, options: ServeOptions<S>) => Promise<RoomServer<S>>
@@ -93,7 +93,7 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
     crash,
     disk: delayMs => disk(time, delayMs),
     address: () => address(time, hasRoles),
-    channel: () => channel(time),
+    channel: latencyMs => channel(time, latencyMs),
     relay: () => relay(time),
     async open<S>(schema: S, { name, peers, disk, relay, tab, aheadMs, ...options }: OpenOptions = {}) {
       const process = time.process(name ?? options.replica ?? 'client', aheadMs)

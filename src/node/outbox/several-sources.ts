@@ -1,0 +1,140 @@
+/**
+ * A follower with several sources: unrelated servers, or neighbors while none reaches a server.
+ *
+ * Its ledger joins theirs, and so can void a change that one of them has accepted and not yet delivered. The handshake cannot see
+ * that. So the follower remembers the ledger of each source, and repeats the comparison whenever either side changes.
+ */
+
+import { emptyContext, joinContexts, sameContexts } from '../../core/clock/causal-context'
+import { sameFields } from '../field-set'
+import { type ClassMessage, classes, type DataClass } from '../node-message'
+import type { StepContext } from '../part'
+import { setLacks } from '../replicated/lacks'
+import { hearMessage, tellMachines } from '../replicated/part'
+import { lacksOf } from '../replicated/partial-state'
+import { canCombine, hasOtherForm, haveSameMissing, joinLedgers, ledgerWithin } from './agreement'
+import { contactOf, setContact } from './context'
+import { adoptLedger, claimOf, endLink, endLinks } from './follow'
+import { hasDots, type Ledger } from './ledger'
+import type { Body, BodyOf } from './messages'
+import { checkpoint, receiveAsFollower, showJoined } from './receive'
+import { arrange } from './roles'
+import type { OutboxSettings } from './settings'
+import type { Source } from './state'
+
+type Answer = BodyOf<'answer'>
+
+const openSource = (context: StepContext, name: string): Source | undefined =>
+  contactOf(context, name).source?.isOpen ? contactOf(context, name).source : undefined
+
+function noteLedger(context: StepContext, name: string, of: DataClass, ledger: Ledger): void {
+  const source = openSource(context, name)
+  if (source) setContact(context, name, { source: { ...source, ledgers: { ...source.ledgers, [of]: ledger } } })
+}
+
+/** Returns true if a source has a change whose verdict, form or missing fields differ from those in this follower's ledger. */
+function contradicts(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): boolean {
+  const ledger = openSource(context, name)?.ledgers?.[of]
+  if (ledger === undefined) return false
+  const ours = claimOf(context, settings[of])
+  return !canCombine({ seen: context[of].sync.peers.get(name)?.seen ?? emptyContext(), ledger }, ours, ours.lacks)
+}
+
+/** Follows a source anew. If the two still differ, the upstream then causes a reset, and any other source refuses. */
+function compareAgain(context: StepContext, settings: OutboxSettings, name: string): void {
+  if (name === context.outbox.upstream) endLinks(context, settings)
+  else endLink(context, settings, name)
+  arrange(context, settings)
+}
+
+/** Handles a message of the sync protocol, unless it shows that its sender contradicts the ledger. */
+export function receiveFittingSync(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  message: ClassMessage,
+): void {
+  const restore = checkpoint(context)
+  hearMessage(context, settings, from, message)
+  if (contradicts(context, settings, from, message.to)) {
+    restore()
+    compareAgain(context, settings, from)
+  } else showJoined(context, settings)
+}
+
+/** Handles any other message to a follower that is no plain client. */
+export function receiveFittingBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  if (body.kind === 'voids') receiveSourceVoids(context, settings, from, body)
+  else if (body.kind === 'answer' && from === context.outbox.upstream)
+    receiveUpstreamAnswer(context, settings, from, body)
+  else receiveAsFollower(context, settings, from, body)
+  if (body.kind !== 'voids' && body.kind !== 'answer') return
+  for (const name of context.outbox.contacts.keys())
+    if (classes.some(of => contradicts(context, settings, name, of))) compareAgain(context, settings, name)
+}
+
+function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from: string, body: BodyOf<'voids'>): void {
+  const { of, dots } = body
+  const source = openSource(context, from)
+  const ledger = source?.ledgers?.[of]
+  if (ledger) noteLedger(context, from, of, { ...ledger, voids: joinContexts(ledger.voids, dots) })
+  const isOtherForm = source !== undefined && hasOtherForm(claimOf(context, settings[of]), dots)
+  receiveAsFollower(context, settings, from, isOtherForm ? { kind: 'again' } : body)
+}
+
+/** The upstream's ledger replaces this one, except for the changes that came from another server and are still to be passed on. */
+function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, from: string, answer: Answer): void {
+  const wasOpen = openSource(context, from) !== undefined
+  const verdicts = { ...answer.verdicts }
+  const extended = classes.filter(of => {
+    const { seen, ledger: ours } = claimOf(context, settings[of])
+    const theirs = verdicts[of].ledger
+    const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, theirs)
+    if (sameContexts(ledger.voids, theirs.voids) && haveSameMissing(ledger, theirs)) return false
+    verdicts[of] = { ...verdicts[of], ledger }
+    return true
+  })
+  receiveAsFollower(context, settings, from, { ...answer, verdicts })
+  if (!wasOpen) for (const of of extended) noteLedger(context, from, of, answer.verdicts[of].ledger)
+}
+
+/** Opens the sync with a second server, or with a neighbor while neither reaches a server. */
+export function openMutual(
+  context: StepContext,
+  settings: OutboxSettings,
+  from: string,
+  verdicts: Answer['verdicts'],
+): void {
+  const differing = classes.filter(of => !sameFields(verdicts[of].lacks, lacksOf(context, settings[of])))
+  if (differing.length > 0) {
+    // An empty store adopts the hidden fields of its neighbor. The other links have assumed the old ones.
+    if (context.outbox.upstream !== undefined || differing.some(of => hasDots(context[of].sync.replica.seen))) return
+    for (const of of differing) setLacks(context, settings, of, verdicts[of].lacks)
+    endLinks(context, settings)
+    return
+  }
+  // This follower may have received more since it asked.
+  const stillFits = (of: DataClass): boolean =>
+    canCombine({ ...verdicts[of], seen: emptyContext() }, claimOf(context, settings[of]), verdicts[of].lacks)
+  if (!classes.every(stillFits)) {
+    endLink(context, settings, from)
+    return
+  }
+  for (const of of classes) addLedger(context, settings, from, of, verdicts[of].ledger)
+  const ledgers = { eventual: verdicts.eventual.ledger, causal: verdicts.causal.ledger }
+  setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true, ledgers } })
+  const role = context.outbox.upstream === undefined ? undefined : 'server'
+  tellMachines(context, settings, { kind: 'connected', peer: from, role })
+}
+
+function addLedger(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, theirs: Ledger): void {
+  const ours = claimOf(context, settings[of])
+  const ledger = joinLedgers(ours, theirs)
+  const lacksMore = !haveSameMissing(ledger, ours.ledger)
+  for (const [name, { source, isSink }] of context.outbox.contacts) {
+    // Only an answer carries missing dots, so those who follow this store must ask again.
+    if (lacksMore && isSink && name !== from) endLink(context, settings, name)
+    else if (source?.ledgers?.[of] === undefined) noteLedger(context, name, of, ours.ledger)
+  }
+  adoptLedger(context, settings, of, ledger)
+}
