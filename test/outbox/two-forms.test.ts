@@ -1,19 +1,32 @@
 // Servers that cannot reach each other may give one change different stamps. Afterwards all must keep the same form of it.
 
-import type { Store } from 'meldkit/store'
-import { describe, expect, test } from 'vitest'
+import { eventual, pnCounter } from 'meldkit'
+import { rulesOf, type Store } from 'meldkit/store'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { joinContexts } from '../../src/core/clock/causal-context'
+import { replicaId } from '../../src/core/clock/replica-id'
+import { emptyLedger } from '../../src/node/outbox/ledger'
+import { markersOf } from '../../src/node/outbox/rewrites'
+import * as submit from '../../src/node/outbox/submit'
+import { replacing } from './model/mutants'
 import { type Story, story, variants } from './stories'
 import type { Disk } from './world/disk'
 import type { Line } from './world/network'
+import type { OpenOptions } from './world/world'
 
 const minuteMs = 60_000
 const yearMs = 365 * 24 * 60 * minuteMs
 
-describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, schema) => {
+describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, schema) => {
   type Any = Store<typeof schema>
 
   /** Opens servers that are not members of each other, and a reader at each. */
-  async function servers(w: Story, link: 'relay' | 'connections' | 'none', names: readonly string[]) {
+  async function servers(
+    w: Story,
+    link: 'relay' | 'connections' | 'none',
+    names: readonly string[],
+    more?: OpenOptions,
+  ) {
     const stream = w.relay()
     const addresses = names.map(() => w.address())
     const links: Pick<Line, 'cut' | 'heal' | 'latencyMs'>[] = []
@@ -23,7 +36,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, sch
       const lines = link === 'connections' ? addresses.slice(0, at).map(address => address.line()) : []
       links.push(...lines, ...(relay ? [relay] : []))
       const peers = [addresses[at]!, ...lines]
-      stores.push(await w.serve(schema, { replica, members: [replica], peers, relay, authorize: () => true }))
+      stores.push(await w.serve(schema, { replica, members: [replica], peers, relay, authorize: () => true, ...more }))
       stores.push(await w.open(schema, { name: `reader at ${replica}`, peers: [addresses[at]!.line()] }))
     }
     await w.pass(500)
@@ -32,6 +45,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, sch
     const ben = await w.open(schema, { name: 'ben', peers: [late] })
     return {
       addresses,
+      stores,
       links,
       /** Submits the pending changes on a disk to one server, as a client does whose answer from another one was lost. */
       submit: (disk: Disk, at: number) =>
@@ -111,6 +125,71 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, sch
   )
 
   test(
+    'all show the same winner after a server has lowered the stamp of a repair',
+    story(true, async w => {
+      const fast = await w.serve(schema, { aheadMs: 60 * minuteMs })
+      const lines = [w.at.line(), w.at.line()] as const
+      const clients = [
+        await w.open(schema, { peers: [lines[0]] }),
+        await w.open(schema, { name: 'late', peers: [lines[1]] }),
+      ]
+      fast.title.change(title => title.set('fast'))
+      await w.pass(1000)
+      lines[1].cut()
+      await w.close(fast)
+      const server = await w.serve(schema)
+      await w.pass(5000)
+      expect(server.title.value).toBe('fast')
+      const line = w.at.line()
+      line.cut()
+      const ben = await w.open(schema, { name: 'ben', peers: [line] })
+      ben.title.change(title => title.set('ben'))
+      for (const each of [line, lines[1]]) each.heal()
+      await w.pass(10_000)
+      expect([server, ben, ...clients].map(({ title }) => title.value)).toEqual(['ben', 'ben', 'ben', 'ben'])
+    }),
+  )
+
+  test.each(['a', 'b'])(
+    'all show the same rows after each server has rebased a removal, of which %s has seen more',
+    story(true, async (w, knowing: string) => {
+      const rules = rulesOf(schema, { total: () => 'No' })
+      const world = await servers(w, 'connections', ['a', 'b'], { rules })
+      world.cut()
+      const [line, disk] = [w.at.line(), w.disk()]
+      line.cut()
+      const ann = await w.open(schema, { name: 'ann', disk, peers: [line] })
+      ann.transaction(of, ({ total, tags, score }) => {
+        total.increment()
+        tags.add('x')
+        score.increment(10)
+      })
+      ann.transaction(of, ({ tags, score }) => {
+        tags.remove('x')
+        score.reset()
+        score.increment(1)
+      })
+      await w.close(ann)
+      world.stores[knowing === 'a' ? 0 : 2]!.transaction(of, ({ tags, score }) => {
+        tags.add('x')
+        score.increment(100)
+      })
+      const clients = [await world.submit(disk, 0), await world.submit(disk, 1)]
+      await w.pass(5000)
+      world.heal()
+      await w.pass(40_000)
+      const values = [...world.stores, ...clients].map(({ tags, score, total }) => [
+        [...tags.value],
+        score.value,
+        total.value,
+      ])
+      expect(values).toEqual(values.map(() => [['x'], 101, 0]))
+      expect(w.rejections.splice(0)).toHaveLength(2)
+      await world.expectSame(...clients)
+    }),
+  )
+
+  test(
     'a client of two unrelated servers takes nothing from the one with another form, which warns',
     story(true, async w => {
       const world = await servers(w, 'none', ['a', 'b'])
@@ -185,3 +264,25 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, sch
     }),
   )
 })
+
+test(
+  'a repair cannot fill the ledger with the markers of invented servers',
+  story(true, async w => {
+    const schema = { total: eventual(pnCounter()) }
+    const lost = await w.serve(schema)
+    const eve = await w.open(schema, { peers: [w.at.line()] })
+    await w.reached(eve.total.change(total => total.increment()))
+    await w.pass(1000)
+    await w.close(lost)
+    const forge = replacing(submit, 'postInOrder', real => (context, settings, name, body) => {
+      const { seen } = context.eventual.sync.replica
+      const markers = Array.from({ length: 1000 }, (_, at) => markersOf(replicaId('invented', at), seen))
+      const ledger = { ...emptyLedger, voids: markers.reduce(joinContexts) }
+      real(context, settings, name, body.kind === 'repair' ? { ...body, ledger } : body)
+    })
+    onTestFinished(forge())
+    const server = await w.serve(schema, { limits: { writersMax: 100 } })
+    await w.pass(5000)
+    expect([server.total.value, server.export().length < 1000]).toEqual([1, true])
+  }),
+)
