@@ -103,6 +103,24 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     }),
   )
 
+  test(
+    'a client refills a second server that is a member, and has lost its disk with a rejection on it',
+    story(true, async w => {
+      const world = await unrelated(w)
+      await w.close(world.strict.store)
+      const authorize = () => ({ write: ['total', 'tags'] })
+      const start = () => w.serve(schema, { peers: [world.strict.at], rules, authorize })
+      const before = await start()
+      const client = await w.open(schema, { members: ['server'], peers: [world.lax.at.line(), world.strict.at.line()] })
+      await world.deliver('strict')
+      await w.close(before)
+      const after = await start()
+      client.total.change(total => total.increment())
+      await w.pass(10_000)
+      expect([client, after].map(({ total }) => total.value)).toEqual([1, 1])
+    }),
+  )
+
   test.each([
     ['lax', 'strict'],
     ['strict', 'lax'],

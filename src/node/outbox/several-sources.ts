@@ -69,8 +69,10 @@ export function receiveFittingBody(context: StepContext, settings: OutboxSetting
     receiveUpstreamAnswer(context, settings, from, body)
   else receiveAsFollower(context, settings, from, body)
   if (body.kind !== 'voids' && body.kind !== 'answer') return
+  // Not the sender: until its handshake arrives, the sync machine may still know it from an earlier life.
   for (const name of context.outbox.contacts.keys())
-    if (classes.some(of => contradicts(context, settings, name, of))) compareAgain(context, settings, name)
+    if (name !== from && classes.some(of => contradicts(context, settings, name, of)))
+      compareAgain(context, settings, name)
 }
 
 function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from: string, body: BodyOf<'voids'>): void {
