@@ -263,13 +263,20 @@ class Oracle {
     return [...facts.changesThat('adds', field, token), ...restorers.filter(({ reverts }) => reverts)]
   }
 
+  /** The reset of a negative count raises a digit that another change has written. It writes nothing itself. */
+  private isReset(change: Change, field: string, token: string): boolean {
+    return !change.reverts && isDigit(token) && this.history.creators.get(keyOf(field, token)) !== change
+  }
+
+  private writersOf(field: string, token: string): Change[] {
+    return this.facts.changesThat('adds', field, token).filter(change => !this.isReset(change, field, token))
+  }
+
   /** Returns the last change that surely wrote the token. An undo counts only if the first write took effect too. */
   private sureWriterOf(field: string, token: string): Change | undefined {
     const creator = this.history.creators.get(keyOf(field, token))
     const isCreated = creator === undefined || this.isSure(creator)
-    return this.facts
-      .changesThat('adds', field, token)
-      .findLast(each => this.isSure(each) && (isCreated || !each.reverts))
+    return this.writersOf(field, token).findLast(each => this.isSure(each) && (isCreated || !each.reverts))
   }
 
   private mayBeRemoved(field: string, token: string): boolean {
@@ -279,8 +286,7 @@ class Oracle {
       const adders = facts.changesThat('adds', field, token).filter(this.isSure)
       // If the undo of a removal is void, the next removal does nothing, and neither does its undo.
       const isRestored = (remover: Change): boolean =>
-        facts
-          .changesThat('adds', field, token)
+        this.writersOf(field, token)
           .filter(adder => adder.life === remover.life && adder.number > remover.number)
           .some((adder, at) => this.isSure(adder) && (at === 0 || !adder.reverts)) &&
         (!creator || this.isSure(creator))
@@ -318,10 +324,7 @@ class Oracle {
     return this.history.changes.some(change => {
       const effect = change.effects.find(effect => effect.field === field)
       if (change === writer || effect === undefined || !this.isPossible(change)) return false
-      // The reset of a negative count raises a digit that another change has written.
-      const isReset =
-        !change.reverts &&
-        effect.adds.some(each => isDigit(each) && this.history.creators.get(keyOf(field, each)) !== change)
+      const isReset = effect.adds.some(each => this.isReset(change, field, each))
       if (!isLww) return isHiddenFrom(change) && (overwrites || isReset || effect.removes.length > 0)
       const isEarlier = change.life === writer.life && change.number < writer.number
       return !isEarlier && (effect.slot === slot || change.reverts !== undefined || writer.reverts !== undefined)
