@@ -112,10 +112,12 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   // The same lost changes come from several tabs, or through one tab in turn.
   const hasWaited = hasDots(news) && contextLeq(news, context.outbox[of].servers.overdue)
   if (isDue) setServers(context, of, { overdue: news })
-  const waitMs =
+  const othersMs =
     isDue || isRepeated || hasWaited
       ? 0
       : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
+  // The sender must get these dots together with their voids, which stay secret until they are saved.
+  const waitMs = othersMs || (contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : lookMs)
   // The other server's changes are final, so they must not get another form here.
   if (repair.isPassedOn && (!isWhole || isRestamped)) {
     refusePassedOn(judging, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)

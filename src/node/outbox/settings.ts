@@ -52,6 +52,8 @@ export interface Base {
   readonly reported?: CausalContext
   /** The initial content that this state has, and its replacement lacks. */
   readonly lostSeeds?: readonly Seed[]
+  /** The entries that depend on a change which this state has, and its replacement has voided. */
+  readonly vetoed?: CausalContext
 }
 
 type Step<More extends unknown[], Result = void> = (

@@ -46,6 +46,7 @@ import {
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf, Reason } from './messages'
+import { dependentOn, overturnedBy } from './overturned'
 import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
@@ -89,6 +90,7 @@ export function settleOutbox(
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
   // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
   const mustVeto = (entry: Entry): boolean =>
+    (base?.vetoed !== undefined && isIn(base.vetoed, entry)) ||
     (refused !== undefined &&
       [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
     (needsHidden(type, rejected, entry, lacks) &&
@@ -157,8 +159,8 @@ function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly See
 }
 
 /**
- * Settles the outbox after confirmed state was replaced, if the ledger has voided an entry or initial content is lost. Returns false
- * if there was nothing to settle.
+ * Settles the outbox after confirmed state was replaced, if the ledger has voided an entry or one of its causes, or initial content is
+ * lost. Returns false if there was nothing to settle.
  */
 export function settleAfterReset(
   context: StepContext,
@@ -171,8 +173,13 @@ export function settleAfterReset(
   const { outbox } = followerOf(context, of)
   const seeds = hasDots(outbox.dots) ? lostSeeds(type, old.version, next.version) : []
   const standing = subtractContexts(outbox.dots, outbox.voids)
-  if (seeds.length === 0 && contextsDisjoint(standing, context.outbox[of].ledger.voids)) return false
-  settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds })
+  const overturned = subtractContexts(overturnedBy(old, next), outbox.dots)
+  const vetoed =
+    hasDots(overturned) && hasDots(standing)
+      ? dependentOn(type, overturned, [old.version, next.version], allEntries(type, outbox, schemasOf(context)))
+      : emptyContext()
+  if (seeds.length === 0 && !hasDots(vetoed) && contextsDisjoint(standing, next.ledger.voids)) return false
+  settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds, vetoed })
   return true
 }
 

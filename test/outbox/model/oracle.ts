@@ -142,6 +142,7 @@ class Oracle {
     else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
+    else if (this.followsOverturned(change)) history.count('rejected edit of overturned content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
   }
@@ -207,6 +208,22 @@ class Oracle {
         other => wasMissing(other) && other.effects.some(each => each.field === field && isRelated(each)),
       )
     })
+  }
+
+  /** The exception "A restored server decides differently", for an edit of what the overturned change had written or removed. */
+  private followsOverturned({ effects, number, life }: Change): boolean {
+    const { facts, history } = this
+    const tokensOf = ({ adds, removes, touches }: Effect): string[] => [...adds, ...removes, ...touches]
+    const isRelated = (ours: Effect, theirs: Effect): boolean =>
+      ours.field === theirs.field && tokensOf(ours).some(token => tokensOf(theirs).includes(token))
+    return history.changes.some(
+      other =>
+        other.number < number &&
+        !this.isPossible(other) &&
+        // The user's own change usually has an entry, and must then be rebased past.
+        (other.life.user === life.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0) &&
+        effects.some(ours => other.effects.some(theirs => isRelated(ours, theirs))),
+    )
   }
 
   /** The same exception, for an insertion whose neighbor stays lost. */

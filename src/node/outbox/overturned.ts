@@ -1,0 +1,78 @@
+/**
+ * Finds the pending changes that were made on top of an *overturned* one: a change that the server had confirmed, then lost, and has
+ * now rejected. The follower has no entry for it, and so cannot rebase past it.
+ */
+
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { collectIds } from '../../core/codec/id-collector'
+import { merge } from '../../replica/merge'
+import { type Delta, makeDelta } from '../../replica/replica'
+import { hasTotals, rebaseDelta } from '../../replica/settle'
+import type { AnyCrdt } from '../../types/contract'
+import { showsSame } from '../../types/looks-same'
+import { fieldsAcross } from '../sync/leaf-fields'
+import { dotsOf, type Entry } from './entry'
+import { commonDots } from './ledger'
+import type { Base } from './settings'
+
+type Version = Delta<AnyCrdt>
+
+/** Returns the dots that the old state had as accepted, and the next one has as void. */
+export const overturnedBy = (old: Base, next: Base): CausalContext =>
+  commonDots(subtractContexts(next.ledger.voids, old.ledger.voids), old.version.seen)
+
+/** Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. */
+export function dependentOn(
+  type: AnyCrdt,
+  overturned: CausalContext,
+  [old, next]: readonly [Version, Version],
+  entries: readonly Entry[],
+): CausalContext {
+  // Both versions have the concurrent changes, so they differ only by what the server has lost.
+  const state: unknown = type.join(old.state, next.state, old.seen, subtractContexts(next.seen, overturned), null)
+  const seen = joinContexts(old.seen, next.seen)
+  let was = makeDelta<AnyCrdt>(false, seen, next.ahead, next.chains, next.stamp, state)
+  // The next state with the entries as they are, and with their rebased forms.
+  let [actual, ideal] = [next, next]
+  // The later totals of these writers hide their overturned amounts in both versions.
+  const continued = overturned.ids.filter(id => highestOf(next.seen, id) > highestOf(old.seen, id))
+  let dependent = emptyContext()
+  for (const { delta, isVoid } of entries) {
+    const isOpen = !isVoid && contextsDisjoint(dotsOf(delta), seen)
+    const form = !isOpen
+      ? delta
+      : hasTotalsOf(type, delta, continued)
+        ? undefined
+        : rebaseDelta(type, delta, was, ideal)
+    const after = merge(type, actual, delta)
+    const rebased = form && (form === delta && ideal === actual ? after : merge(type, ideal, form))
+    const isKept = form !== undefined && rebased !== undefined && hasSameEffect(type, [delta, form], [after, rebased])
+    if (isOpen && !isKept) dependent = joinContexts(dependent, dotsOf(delta))
+    ;[was, actual, ideal] = [merge(type, was, delta), after, isKept ? rebased : after]
+  }
+  return dependent
+}
+
+function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
+  if (writers.length === 0) return false
+  const named = new Set<ReplicaId>()
+  for (const { type: field, parts } of fieldsAcross(type, state))
+    if (hasTotals(field, parts[0])) collectIds(named, writer => field.write(writer, parts[0]))
+  return writers.some(id => named.has(id))
+}
+
+/** Compares the fields that a change touches. A wrong total can show only after later counts, so any correction of one matters. */
+function hasSameEffect(type: AnyCrdt, forms: readonly Version[], results: readonly Version[]): boolean {
+  return fieldsAcross(type, ...[...forms, ...results].map(({ state }): unknown => state)).every(
+    ({ type: field, parts: [made, rebased, actual, ideal] }) =>
+      made === field.bottom || ((made === rebased || !hasTotals(field, made)) && showsSame(field, actual, ideal)),
+  )
+}

@@ -1,0 +1,158 @@
+// A server confirms a change, loses it, and then rejects it. Another user has made pending changes on top of it.
+
+import {
+  addWinsSet,
+  causalLengthSet,
+  eventual,
+  lwwMap,
+  lwwRegister,
+  mvRegister,
+  orMap,
+  pnCounter,
+  resettableCounter,
+  struct,
+  text,
+} from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { type AnyEdit, story } from './stories'
+
+type Recipe = (edit: AnyEdit) => unknown
+
+interface Case {
+  readonly type: AnyEdit
+  readonly saved: Recipe
+  readonly overturned: Recipe
+  readonly pending: readonly Recipe[]
+  /** Made by the author of the overturned change, after its rejection. */
+  readonly later: Recipe
+  readonly outcomes: readonly string[]
+  readonly value: unknown
+}
+
+const add = (element: string) => (set: AnyEdit) => set.add(element)
+const remove = (set: AnyEdit) => set.delete('x')
+const write = (value: string) => (register: AnyEdit) => register.set(value)
+const count = (by: number) => (counter: AnyEdit) => counter.increment(by)
+const vote = (key: string, by: number) => (rows: AnyEdit) => rows.at(key).votes.increment(by)
+const sets = { type: addWinsSet(), saved: add('x'), later: add('later') }
+const counters = { saved: count(1), overturned: count(10), later: count(1000) }
+const writes = { saved: write('saved'), overturned: write('overturned'), pending: [write('pending')], later() {} }
+
+const cases: Record<string, Case> = {
+  'the removal of an element that it had added again': {
+    ...sets,
+    overturned: add('x'),
+    pending: [remove, add('y')],
+    outcomes: ['failed', 'ok'],
+    value: ['later', 'x', 'y'],
+  },
+  'the removal of an element that only it had added': {
+    ...sets,
+    saved: add('y'),
+    overturned: add('x'),
+    pending: [remove],
+    outcomes: ['ok'],
+    value: ['later', 'y'],
+  },
+  'adding and removing an element that it had removed': {
+    ...sets,
+    overturned: remove,
+    pending: [add('x'), remove],
+    outcomes: ['ok', 'failed'],
+    value: ['later', 'x'],
+  },
+  'the removal of an element whose length it had raised': {
+    ...sets,
+    type: causalLengthSet(),
+    saved: add('y'),
+    overturned: add('x'),
+    pending: [remove],
+    outcomes: ['failed'],
+    value: ['later', 'y'],
+  },
+  'a write over it in an mvRegister': { ...writes, type: mvRegister(), outcomes: ['failed'], value: ['saved'] },
+  'a write over it in an lwwRegister': { ...writes, type: lwwRegister(''), outcomes: ['ok'], value: 'pending' },
+  'the deletion of its key in an lwwMap': {
+    type: lwwMap(),
+    saved: map => map.set('x', 1),
+    overturned: map => map.set('x', 2),
+    pending: [remove],
+    later: map => map.set('later', 3),
+    outcomes: ['ok'],
+    value: ['later'],
+  },
+  'a count': { ...counters, type: pnCounter(), pending: [count(100)], outcomes: ['ok'], value: 1101 },
+  'the reset of its count': {
+    ...counters,
+    type: resettableCounter(),
+    pending: [counter => counter.reset()],
+    outcomes: ['failed'],
+    value: 1001,
+  },
+  'the deletion of a row that it had edited': {
+    type: orMap(struct({ votes: pnCounter() })),
+    saved: vote('x', 1),
+    overturned: vote('x', 10),
+    pending: [remove, vote('y', 1)],
+    later: vote('later', 1),
+    outcomes: ['failed', 'ok'],
+    value: ['later', 'x', 'y'],
+  },
+  'typing after its text, and deleting that': {
+    type: text(),
+    saved: note => note.insert(0, 'a'),
+    overturned: note => note.insert(1, 'b'),
+    pending: [note => note.insert(2, 'c'), note => note.delete(0, 2)],
+    later: note => note.insert(0, '>'),
+    outcomes: ['ok', 'ok'],
+    value: '>c',
+  },
+}
+
+const plain = (value: AnyEdit): unknown =>
+  typeof value === 'object' ? [...(Array.isArray(value) ? value : value.keys())].sort() : value
+
+describe.each(['before the rejection is saved', 'before its author writes again', 'last'])(
+  'the other user returns %s',
+  order => {
+    test.each(Object.entries(cases))(
+      '%s keeps its effect, or is rejected',
+      story(true, async (w, _: string, { type, saved, overturned, pending, later, outcomes, value }: Case) => {
+        const schema = { field: eventual(type), forbidden: eventual(pnCounter()) }
+        const [disk, toBob, toEve] = [w.disk(), w.at.line(), w.at.line()]
+        const crashing = await w.serve(schema, { disk })
+        const bob: AnyEdit = await w.open(schema, { name: 'bob', peers: [toBob] })
+        const eve: AnyEdit = await w.open(schema, { name: 'eve', peers: [toEve] })
+        bob.field.change(saved)
+        await w.pass(2000)
+        disk.delayMs = 50_000
+        bob.transaction('eventual', ({ field, forbidden }: AnyEdit) => {
+          overturned(field)
+          forbidden.increment()
+        })
+        // The change reaches the server, but its author gets no confirmation.
+        await w.pass(8)
+        toBob.cut()
+        expect(await w.until(() => eve.forbidden.value === 1)).toBe(true)
+        toEve.cut()
+        w.crash(crashing)
+        disk.delayMs = 2
+        const receipts = pending.map(recipe => eve.field.change(recipe))
+        const server = await w.serve(schema, { disk, rules: rulesOf(schema, { forbidden: () => 'No' }) })
+        if (order === 'before the rejection is saved') disk.delayMs = 3000
+        toBob.heal()
+        await w.pass(1000)
+        if (order === 'last') bob.field.change(later)
+        await w.pass(1000)
+        toEve.heal()
+        await w.pass(20_000)
+        if (order !== 'last') bob.field.change(later)
+        await w.pass(1000)
+        for (const [at, receipt] of receipts.entries()) expect(await w.reached(receipt)).toBe(outcomes[at])
+        expect([server, bob, eve].map(({ field }) => plain(field.value))).toEqual([value, value, value])
+        expect(w.rejections).toHaveLength(1 + outcomes.filter(kind => kind === 'failed').length)
+      }),
+    )
+  },
+)
