@@ -83,6 +83,14 @@ const cases: Record<string, Case> = {
     value: ['later'],
   },
   'a count': { ...counters, type: pnCounter(), pending: [count(100)], outcomes: ['ok'], value: 1101 },
+  'a count after its reset': {
+    ...counters,
+    type: resettableCounter(),
+    overturned: counter => counter.reset(),
+    pending: [count(100)],
+    outcomes: ['ok'],
+    value: 1101,
+  },
   'the reset of its count': {
     ...counters,
     type: resettableCounter(),

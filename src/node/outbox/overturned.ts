@@ -36,6 +36,7 @@ export function dependentOn(
   [old, next]: readonly [Version, Version],
   entries: readonly Entry[],
 ): CausalContext {
+  if (entries.length === 0) return emptyContext()
   // Both versions have the concurrent changes, so they differ only by what the server has lost.
   const state: unknown = type.join(old.state, next.state, old.seen, subtractContexts(next.seen, overturned), null)
   const seen = joinContexts(old.seen, next.seen)

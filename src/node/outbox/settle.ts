@@ -174,10 +174,8 @@ export function settleAfterReset(
   const seeds = hasDots(outbox.dots) ? lostSeeds(type, old.version, next.version) : []
   const standing = subtractContexts(outbox.dots, outbox.voids)
   const overturned = subtractContexts(overturnedBy(old, next), outbox.dots)
-  const vetoed =
-    hasDots(overturned) && hasDots(standing)
-      ? dependentOn(type, overturned, [old.version, next.version], allEntries(type, outbox, schemasOf(context)))
-      : emptyContext()
+  const entries = hasDots(overturned) ? withSeeds(type, allEntries(type, outbox, schemasOf(context)), seeds) : []
+  const vetoed = dependentOn(type, overturned, [old.version, next.version], entries)
   if (seeds.length === 0 && !hasDots(vetoed) && contextsDisjoint(standing, next.ledger.voids)) return false
   settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds, vetoed })
   return true

@@ -142,7 +142,7 @@ class Oracle {
     else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
-    else if (this.followsOverturned(change)) history.count('rejected edit of overturned content')
+    else if (this.followsOverturned(change, failure.atMs)) history.count('rejected edit of overturned content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
   }
@@ -210,22 +210,6 @@ class Oracle {
     })
   }
 
-  /** The exception "A restored server decides differently", for an edit of what the overturned change had written or removed. */
-  private followsOverturned({ effects, number, life }: Change): boolean {
-    const { facts, history } = this
-    const tokensOf = ({ adds, removes, touches }: Effect): string[] => [...adds, ...removes, ...touches]
-    const isRelated = (ours: Effect, theirs: Effect): boolean =>
-      ours.field === theirs.field && tokensOf(ours).some(token => tokensOf(theirs).includes(token))
-    return history.changes.some(
-      other =>
-        other.number < number &&
-        !this.isPossible(other) &&
-        // The user's own change usually has an entry, and must then be rebased past.
-        (other.life.user === life.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0) &&
-        effects.some(ours => other.effects.some(theirs => isRelated(ours, theirs))),
-    )
-  }
-
   /** The same exception, for an insertion whose neighbor stays lost. */
   private isNextToLost({ effects, number }: Change): boolean {
     const { facts, history } = this
@@ -238,6 +222,32 @@ class Oracle {
       }
       return facts.traitsOf(field).isOrdered && neighbors.some(token => !adds.includes(token) && isLost(token))
     })
+  }
+
+  /**
+   * The exception "A restored server decides differently", for an edit of what the overturned change had written or removed, or of its
+   * counter. The client then vetoes edits of other lost content too, so their reason names no loss.
+   */
+  private followsOverturned(change: Change, failedMs: number): boolean {
+    const { facts, history } = this
+    // The user's own change usually has an entry, and must then be rebased past.
+    const wasConfirmed = (other: Change): boolean =>
+      other.life.user === change.life.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0
+    const overturned = history.changes.filter(
+      other => other.atMs < failedMs && !this.isPossible(other) && wasConfirmed(other),
+    )
+    const tokensOf = ({ adds, removes, touches }: Effect): string[] => [...adds, ...removes, ...touches]
+    const isRelated = (ours: Effect, theirs: Effect): boolean =>
+      ours.field === theirs.field &&
+      tokensOf(ours).some(token =>
+        tokensOf(theirs).some(other => other === token || (isDigit(token) && isDigit(other))),
+      )
+    return overturned.some(
+      other =>
+        other !== change &&
+        (change.effects.some(ours => other.effects.some(theirs => isRelated(ours, theirs))) ||
+          this.followsLostEdit(change, failedMs)),
+    )
   }
 
   private checkToken(field: string, token: string, count: number): void {
