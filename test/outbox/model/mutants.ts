@@ -101,7 +101,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a server voids without asking the others',
-    seed: firstSeedOfSeveral,
+    seed: 1_000_112,
     apply: replacing(holds, 'hasEqualServers', () => () => false),
   },
   {
