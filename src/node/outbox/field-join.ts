@@ -46,28 +46,31 @@ export type Gain = FieldParts & { readonly next: unknown }
 export const contextIn = (seen: CausalContext, ledger: Ledger, field: string | undefined): CausalContext =>
   subtractContexts(seen, missingIn(ledger, field))
 
+type Contexts = readonly [ours: CausalContext, theirs: CausalContext]
+
 /** Returns the dots that a version and an offer really have in a field. */
-const contextsIn = (
-  { replica, ledger }: Confirmed,
-  offer: Offer,
-  field: string,
-): readonly [ours: CausalContext, theirs: CausalContext] => [
+const contextsIn = ({ replica, ledger }: Confirmed, offer: Offer, field: string): Contexts => [
   contextIn(replica.seen, ledger, field),
   contextIn(offer.delta.seen, offer.ledger, field),
 ]
 
-/** Returns true if an offer has dots in a field that a version lacks there. */
-export function hasNewDots(held: Confirmed, offer: Offer, field: string): boolean {
+/** Returns the same, but only if the offer has dots in that field which the version lacks there. */
+function contextsIfAhead(held: Confirmed, offer: Offer, field: string): Contexts | undefined {
+  if (hasField(offer.lacks, field)) return undefined
   const [ours, theirs] = contextsIn(held, offer, field)
-  return !hasField(offer.lacks, field) && !contextLeq(theirs, ours)
+  return contextLeq(theirs, ours) ? undefined : [ours, theirs]
 }
+
+export const hasNewDots = (held: Confirmed, offer: Offer, field: string): boolean =>
+  contextsIfAhead(held, offer, field) !== undefined
 
 /** Joins each field that has new dots with its own contexts, and returns those that change. */
 export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly Gain[] {
   const { delta } = offer
   return fieldsAcross(type, held.replica.state, delta.state).flatMap(field => {
-    if (!hasNewDots(held, offer, field.name)) return []
-    const [ours, theirs] = contextsIn(held, offer, field.name)
+    const contexts = contextsIfAhead(held, offer, field.name)
+    if (contexts === undefined) return []
+    const [ours, theirs] = contexts
     const seen = delta.names ? namedSeen(theirs) : theirs
     const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
     return next === field.parts[0] ? [] : [{ ...field, next }]

@@ -45,19 +45,21 @@ export function dependentOn(
   let [actual, ideal] = [next, next]
   // The later totals of these writers hide their overturned amounts in both versions.
   const continued = overturned.ids.filter(id => highestOf(next.seen, id) > highestOf(old.seen, id))
+  /** Returns `ideal` with the rebased form of an entry, or undefined if that is impossible or differs in its effect. */
+  const withRebased = (delta: Version, isOpen: boolean, after: Version): Version | undefined => {
+    if (isOpen && hasTotalsOf(type, delta, continued)) return undefined
+    const form = isOpen ? rebaseDelta(type, delta, was, ideal) : delta
+    if (form === undefined) return undefined
+    const rebased = form === delta && ideal === actual ? after : merge(type, ideal, form)
+    return hasSameEffect(type, [delta, form], [after, rebased]) ? rebased : undefined
+  }
   let dependent = emptyContext()
   for (const { delta, isVoid } of entries) {
     const isOpen = !isVoid && contextsDisjoint(dotsOf(delta), seen)
-    const form = !isOpen
-      ? delta
-      : hasTotalsOf(type, delta, continued)
-        ? undefined
-        : rebaseDelta(type, delta, was, ideal)
     const after = merge(type, actual, delta)
-    const rebased = form && (form === delta && ideal === actual ? after : merge(type, ideal, form))
-    const isKept = form !== undefined && rebased !== undefined && hasSameEffect(type, [delta, form], [after, rebased])
-    if (isOpen && !isKept) dependent = joinContexts(dependent, dotsOf(delta))
-    ;[was, actual, ideal] = [merge(type, was, delta), after, isKept ? rebased : after]
+    const rebased = withRebased(delta, isOpen, after)
+    if (isOpen && rebased === undefined) dependent = joinContexts(dependent, dotsOf(delta))
+    ;[was, actual, ideal] = [merge(type, was, delta), after, rebased ?? after]
   }
   return dependent
 }

@@ -40,7 +40,7 @@ function contradicts(context: StepContext, settings: OutboxSettings, name: strin
   return !canCombine({ seen: context[of].sync.peers.get(name)?.seen ?? emptyContext(), ledger }, ours, ours.lacks)
 }
 
-/** Follows a source anew. If the two still differ, the upstream then causes a reset, and any other source refuses. */
+/** Repeats the handshake with a source. If the two still differ, the upstream then causes a reset, and any other source refuses. */
 function compareAgain(context: StepContext, settings: OutboxSettings, name: string): void {
   if (name === context.outbox.upstream) endLinks(context, settings)
   else endLink(context, settings, name)
@@ -88,16 +88,17 @@ function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from
 function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, from: string, answer: Answer): void {
   const wasOpen = openSource(context, from) !== undefined
   const verdicts = { ...answer.verdicts }
-  const extended = classes.filter(of => {
+  for (const of of classes) {
     const { seen, ledger: ours } = claimOf(context, settings[of])
     const theirs = verdicts[of].ledger
     const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, theirs)
-    if (sameContexts(ledger.voids, theirs.voids) && haveSameMissing(ledger, theirs)) return false
-    verdicts[of] = { ...verdicts[of], ledger }
-    return true
-  })
+    const isSame = sameContexts(ledger.voids, theirs.voids) && haveSameMissing(ledger, theirs)
+    if (!isSame) verdicts[of] = { ...verdicts[of], ledger }
+  }
   receiveAsFollower(context, settings, from, { ...answer, verdicts })
-  if (!wasOpen) for (const of of extended) noteLedger(context, from, of, answer.verdicts[of].ledger)
+  if (wasOpen) return
+  for (const of of classes)
+    if (verdicts[of] !== answer.verdicts[of]) noteLedger(context, from, of, answer.verdicts[of].ledger)
 }
 
 /** Opens the sync with a second server, or with a neighbor while neither reaches a server. */

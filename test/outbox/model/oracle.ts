@@ -234,7 +234,7 @@ class Oracle {
     const wasConfirmed = (other: Change): boolean =>
       other.life.user === change.life.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0
     const overturned = history.changes.filter(
-      other => other.atMs < failedMs && !this.isPossible(other) && wasConfirmed(other),
+      other => other !== change && other.atMs < failedMs && !this.isPossible(other) && wasConfirmed(other),
     )
     const tokensOf = ({ adds, removes, touches }: Effect): string[] => [...adds, ...removes, ...touches]
     const isRelated = (ours: Effect, theirs: Effect): boolean =>
@@ -242,12 +242,9 @@ class Oracle {
       tokensOf(ours).some(token =>
         tokensOf(theirs).some(other => other === token || (isDigit(token) && isDigit(other))),
       )
-    return overturned.some(
-      other =>
-        other !== change &&
-        (change.effects.some(ours => other.effects.some(theirs => isRelated(ours, theirs))) ||
-          this.followsLostEdit(change, failedMs)),
-    )
+    const isEdited = (other: Change): boolean =>
+      change.effects.some(ours => other.effects.some(theirs => isRelated(ours, theirs)))
+    return overturned.some(isEdited) || (overturned.length > 0 && this.followsLostEdit(change, failedMs))
   }
 
   private checkToken(field: string, token: string, count: number): void {
