@@ -1,4 +1,4 @@
-// Servers that cannot reach each other may give one change different stamps. Afterwards all must keep the same form of it.
+// Stores that cannot reach each other may restamp or rebase one change differently. Afterwards all must agree on it.
 
 import { eventual, pnCounter } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
@@ -186,6 +186,74 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       expect(values).toEqual(values.map(() => [['x'], 101, 0]))
       expect(w.rejections.splice(0)).toHaveLength(2)
       await world.expectSame(...clients)
+    }),
+  )
+
+  // If the backup has the void, each client rebases the change itself, and no marker names its form.
+  test.each(
+    ['before', 'after'].flatMap(when =>
+      ['adds', 'removes'].flatMap(action => [true, false].map(hasVoid => [action, when, hasVoid] as const)),
+    ),
+  )(
+    'all agree after a server loses one rebased form and gets another: it %s %s the loss, void in the backup: %s',
+    story(true, async (w, action: string, when: string, hasVoid: boolean) => {
+      const rules = rulesOf(schema, { total: () => 'No' })
+      const [serverDisk, disk] = [w.disk(), w.disk()]
+      const lost = await w.serve(schema, { rules, disk: serverDisk })
+      const editConcurrently = (store: Any) =>
+        store.transaction(of, ({ tags, score }) => {
+          tags[action === 'adds' ? 'add' : 'remove']('x')
+          if (action === 'adds') score.increment(100)
+          else score.reset()
+        })
+      lost.transaction(of, ({ tags, score }) => {
+        tags.add('x')
+        score.increment(1000)
+      })
+      const [toAnn, toReader, toFirst] = [w.at.line(), w.at.line(), w.at.line()]
+      const ann = await w.open(schema, { name: 'ann', disk, peers: [toAnn] })
+      const reader = await w.open(schema, { name: 'reader', peers: [toReader] })
+      await w.pass(1000)
+      toAnn.cut()
+      ann.transaction(of, ({ total, tags, score }) => {
+        total.increment()
+        tags.add('x')
+        score.increment(10)
+      })
+      await w.pass(1000)
+      const withRejected = disk.copy()
+      ann.transaction(of, ({ tags, score }) => {
+        tags.remove('x')
+        score.reset()
+        score.increment(1)
+      })
+      await w.close(ann)
+      if (hasVoid) {
+        const early = await w.open(schema, { name: 'early', disk: withRejected, peers: [w.at.line()] })
+        await w.pass(2000)
+        await w.close(early)
+      }
+      const backup = serverDisk.copy()
+      if (when === 'before') editConcurrently(lost)
+      const first = await w.open(schema, { name: 'first', disk: disk.copy(), peers: [toFirst] })
+      await w.pass(5000)
+      for (const line of [toReader, toFirst]) line.cut()
+      await w.close(lost)
+
+      const server = await w.serve(schema, { rules, disk: backup })
+      if (when === 'after') editConcurrently(server)
+      const second = await w.open(schema, { name: 'second', disk: disk.copy(), peers: [w.at.line()] })
+      await w.pass(5000)
+      toReader.heal()
+      await w.pass(40_000)
+      const valuesOf = ({ tags, score, total }: Any) => [[...tags.value], score.value, total.value]
+      const values = [server, reader, second].map(valuesOf)
+      // Both copies of the disk have one name, so they take turns.
+      await w.close(second)
+      toFirst.heal()
+      await w.pass(40_000)
+      values.push(...[server, reader, first].map(valuesOf))
+      expect(values).toEqual(values.map(() => (action === 'adds' ? [['x'], 101, 0] : [[], 1, 0])))
     }),
   )
 
