@@ -133,6 +133,13 @@ export function marksWithin(a: Chains, b: Chains, seen: CausalContext): Chains {
   return mapReplicas(seen, (runs, id) => retain(id, unite(getOf(a, id) ?? [], getOf(b, id) ?? []), runs))
 }
 
+/**
+ * Returns the next stamp among the last 24 of a millisecond. Only those replace the stamp of a change.
+ *
+ * Replicas can hold different stamps for such a change, for example if a crash made a server lower it twice.
+ */
+export const replacementStamp = (stamp: number): number => stamp + Math.max(0, 1000 - (stamp % 1024))
+
 /** The largest stamp of all marks. */
 export function latestStamp(chains: Chains): number {
   let latest = 0

@@ -15,7 +15,7 @@ import type { Ahead, Limits, Reader, Writer } from '../core/codec/format'
 import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../core/codec/replica-map'
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
-import { latestStamp, type Mark, retain } from './chain'
+import { latestStamp, type Mark, replacementStamp, retain } from './chain'
 import { type Delta, makeDelta } from './replica'
 
 /** Encodes a replica or delta as bytes. */
@@ -93,10 +93,12 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     let last: Mark = { counter: 0, hash: 0, stamp: 0 }
     writer.list(marks, mark =>
       writer.tuple(() => {
+        // The format needs ascending stamps. A merge can bring others, if a server has replaced some of a writer's stamps.
+        const stamp = mark.stamp > last.stamp ? mark.stamp : replacementStamp(last.stamp + 1)
         writer.after(last.counter, mark.counter)
         writer.uint(mark.hash)
-        writer.after(last.stamp, mark.stamp)
-        last = mark
+        writer.after(last.stamp, stamp)
+        last = stamp === mark.stamp ? mark : { ...mark, stamp }
       }),
     )
   })

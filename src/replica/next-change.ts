@@ -32,7 +32,8 @@ export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange |
   if (marks?.length !== 2) return undefined
   const [before, mark] = marks as readonly [Mark, Mark]
   const runs = seen.values[0] as readonly number[]
-  const isNext = runs.length === 2 && runs[0] === before.counter + 1 && runs[1] === mark.counter
+  const isNext =
+    runs.length === 2 && runs[0] === before.counter + 1 && runs[1] === mark.counter && mark.stamp > before.stamp
   // The hash of several changes does not follow from their join.
   return isNext && hashAfter(type, before, mark, state).hash() === mark.hash ? { id, before, mark } : undefined
 }

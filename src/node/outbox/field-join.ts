@@ -123,7 +123,8 @@ export function withGains(
     !isInitialWriter(id) || fields.some(name => isInitialWriter(id, name) && !hasField(untaken, name))
   const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
   const seen = joinContexts(replica.seen, dots)
-  const chains = joinChains(replica.chains, marksWithin(delta.chains, delta.chains, dots), seen)
+  const marks = marksWithin(delta.chains, delta.chains, dots)
+  const chains = joinChains(replica.chains, marks, seen)
   const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
   const listed = [...fields, ...ledger.missing.keys(), ...offer.ledger.missing.keys(), ...untaken.names]
   const known = new Set([...fields, ...ledger.missing.keys()])
@@ -144,7 +145,7 @@ export function withGains(
     replica.state as unknown,
   )
   const state = withoutRemovals(type, joined, seen, next, removed)
-  const stamp = Math.max(replica.stamp, latestStamp(chains))
+  const stamp = Math.max(replica.stamp, latestStamp(marks))
   const version = makeDelta<AnyCrdt>(false, seen, subtractContexts(removed, seen), chains, stamp, state)
   return { replica: replicaOf(replica.id, version, emptyDeltaLog()), ledger: next }
 }

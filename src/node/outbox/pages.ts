@@ -9,12 +9,9 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
-import { mapReplicas } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logDropFirst, logItems, logPush } from '../../core/collections/log'
-import { latestStamp, type Mark } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { noLimits } from '../replicated/load'
 import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
@@ -95,22 +92,7 @@ export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]):
     const middle = to - from > 16 ? (from + to) >> 1 : to - 1
     return middle === from ? (entries[from] as Entry).delta : merge(type, join(from, middle), join(middle, to))
   }
-  return withAscendingStamps(join(0, entries.length))
-}
-
-/** A change that follows lowered stamps is older than the entries before it. No decoder accepts such marks, so this raises them. */
-export function withAscendingStamps(delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  const chains = mapReplicas(delta.chains, marks => {
-    let last = 0
-    const raised = marks.map(mark => {
-      last = Math.max(mark.stamp, last + 1)
-      return { ...mark, stamp: last }
-    })
-    return marks.some((mark, at) => mark.stamp < (raised[at] as Mark).stamp) ? raised : marks
-  })
-  return chains === delta.chains
-    ? delta
-    : { ...deltaOf(delta), chains, stamp: Math.max(delta.stamp, latestStamp(chains)) }
+  return join(0, entries.length)
 }
 
 /** @param schemas reads pages that another version of the schema has stored. */

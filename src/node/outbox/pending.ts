@@ -22,7 +22,7 @@ import { namesHeld } from '../sync/leaf-fields'
 import { confirmedOf, followerOf, type OfNode, setFollower } from './context'
 import { dotsOf, type Entry } from './entry'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
-import { entriesOf, withAscendingStamps } from './pages'
+import { entriesOf } from './pages'
 
 export type OfClass = Pick<ClassSettings, 'of' | 'type'>
 type Reading = OfNode & Pick<NodeState, 'schema'>
@@ -81,7 +81,7 @@ export function rebuildShown(context: StepContext, settings: OfClass, joined?: D
   if (!joined) for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
   const hasPending = hasDots(dots)
   setFollower(context, of, {
-    shown: replicaOf(shown.id, withAscendingStamps(version), emptyDeltaLog()),
+    shown: replicaOf(shown.id, version, emptyDeltaLog()),
     hasPending,
     isExact: isExact || !hasPending,
   })

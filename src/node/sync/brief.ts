@@ -10,7 +10,7 @@ import { getOf } from '../../core/clock/replica-map'
 import { readerLender } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import type { Limits } from '../../core/codec/format'
-import type { Mark } from '../../replica/chain'
+import { type Mark, replacementStamp } from '../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
 import type { Delta } from '../../replica/replica'
 import { makeDelta } from '../../replica/replica'
@@ -25,14 +25,7 @@ export interface Brief {
 /** Some bits of the hash of a change, to tell it from another one with the same number. */
 const checkOf = ({ hash }: Mark): number => hash & 0x7f
 
-/**
- * Returns the next stamp among the last 24 of a millisecond. An authority uses only those when it replaces the stamp of a change.
- *
- * Replicas can hold different stamps for such a change, for example if a crash made the authority lower it twice. The short form counts
- * from the previous stamp, so it must not follow one of them.
- */
-export const replacementStamp = (stamp: number): number => stamp + Math.max(0, 1000 - (stamp % 1024))
-
+/** The short form counts from the previous stamp, so it must not follow one on which replicas may disagree. */
 const mayBeReplaced = ({ stamp }: Mark): boolean => replacementStamp(stamp) === stamp
 
 /** The short form of a delta; undefined if it is not the next change of a writer. */
