@@ -51,7 +51,7 @@ export function compareTakenOver(
   setFollower(context, of, { reported: theirs.reported })
   const settled = (outbox: Outbox, base: Base): Outbox => {
     setFollower(context, of, { outbox })
-    settleAfterReset(context, settings, of, base, winner)
+    settleAfterReset(context, settings, of, base, { ...winner, ledger })
     return followerOf(context, of).outbox
   }
   const second = settled(theirs.outbox, memory)
