@@ -165,7 +165,8 @@ function reportRefusals(
   lost: CausalContext,
   unverified: CausalContext,
 ): void {
-  const own = mapReplicas(lost, (runs, id) => (ownerOf(id) === ownerOf(context.self) ? runs : undefined))
+  const owners = [ownerOf(context.self), ...context.outbox.earlierOwners]
+  const own = mapReplicas(lost, (runs, id) => (owners.includes(ownerOf(id)) ? runs : undefined))
   const fields = fieldsAcross(settings[of].type, old.state)
   const namesWriter = (name: string, { ids }: CausalContext): boolean => {
     const writers = new Set<ReplicaId>()
