@@ -144,6 +144,15 @@ export class Facts {
     )
   }
 
+  /** Returns true if an undo may have reverted a removal while another store's later write was showing the token. */
+  mayBeRestoredUnseen(remover: Change, field: string, token: string): boolean {
+    const isRival = ({ life, number }: Change): boolean => life !== remover.life && number > remover.number
+    return (
+      this.changesThat('adds', field, token).some(isRival) &&
+      this.history.undos.some(({ changes, shown }) => changes.includes(remover) && shown.get(field)?.get(token))
+    )
+  }
+
   /**
    * The limit "A fast clock wins conflicts": the server has lowered the stamp of a restored value. Either that value is the token, or it
    * had only outranked the token, which another store wrote.
@@ -212,13 +221,20 @@ export class Facts {
     )
   }
 
-  /** Returns true if a change may have been backed up, lost and rejected, before that backup was restored. */
+  /**
+   * Returns true if a change was accepted, lost and rejected, and a backup without that void was then restored. The accepted form
+   * returns from the backup, or from another user who has received it.
+   */
   private isRevivedByBackup(change: Change): boolean {
     const failedMs = change.answers.find(({ kind }) => kind === 'failed')?.atMs ?? Number.NaN
     const { losses } = this.history
+    const wasLostSince = (sinceMs: number): boolean => losses.some(({ atMs }) => sinceMs <= atMs && atMs <= failedMs)
+    const isAtOtherUser = [...change.shownBy].some(
+      ([{ user }, atMs]) => user !== change.life.user && atMs <= failedMs && wasLostSince(change.atMs),
+    )
     return losses.some(
       ({ atMs, keptMs }) =>
-        atMs >= failedMs && keptMs >= change.atMs && losses.some(lost => keptMs <= lost.atMs && lost.atMs <= failedMs),
+        atMs >= failedMs && ((keptMs >= change.atMs && wasLostSince(keptMs)) || (isAtOtherUser && keptMs <= failedMs)),
     )
   }
 

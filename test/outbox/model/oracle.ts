@@ -373,6 +373,7 @@ class Oracle {
     const mayOutlast = (other: Change): boolean => this.isPossible(other) && !isSeen(other)
     if (!this.isSure(remover) || this.addersOf(field, token).some(mayOutlast)) return false
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
+    if (facts.mayBeRestoredUnseen(remover, field, token)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
     if (!facts.traitsOf(field).keeps) return true
     const family = [token, ...facts.ancestorsOf(field, token)]
