@@ -1,8 +1,10 @@
 // A server lowers the stamps of a clock that is far ahead, so that later writes still win.
 
+import { change, decode, encode, merge, pnCounter, replica } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { pendingChanges, rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { briefOf } from '../../src/node/sync/brief'
 import { story, variants } from './stories'
 
 const aheadMs = 365 * 24 * 3_600_000
@@ -249,4 +251,37 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       expectAll([server, fast, ben, eve], 1, 2)
     }),
   )
+})
+
+describe.each([100, 5000])('if an earlier change of a writer has got a later stamp, by %i', gap => {
+  const type = pnCounter()
+  let ann = replica(type, 'ann')
+  const [first, , third] = [1, 10, 100].map(amount => {
+    const [next, delta] = change(type, ann, counter => counter.increment(amount))
+    ann = next
+    return delta
+  })
+  const stamp = third!.stamp + gap
+  const restamped = {
+    ...first!,
+    stamp,
+    chains: { ...first!.chains, values: [[{ ...first!.chains.values[0]![0]!, stamp }]] },
+  }
+
+  test.each([
+    ['first', [restamped, third!]],
+    ['last', [third!, restamped]],
+  ])('a version that has merged it %s can be decoded, and keeps its clock', (_, deltas) => {
+    const version = deltas.reduce((all, delta) => merge(type, all, delta), replica(type, 'server'))
+    const decoded = decode(type, encode(type, version))
+    expect([decoded.state, decoded.seen]).toEqual([version.state, version.seen])
+    expect(decoded.stamp).toBeGreaterThanOrEqual(stamp)
+  })
+
+  test('the next change has no short form', () => {
+    const [before, mark] = third!.chains.values[0]!
+    const chains = { ...third!.chains, values: [[{ ...before!, stamp }, mark!]] }
+    expect(briefOf(type, third!)).toBeDefined()
+    expect(briefOf(type, { ...third!, chains })).toBeUndefined()
+  })
 })

@@ -5,7 +5,7 @@ import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { story, variants } from './stories'
 
-describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   const rules = rulesOf(schema, {
     tags: ({ after }) => !after.has('bad') || 'No bad tags',
     note: ({ after }) => !after.includes('#') || 'No hashes',
@@ -35,6 +35,56 @@ describe.each(variants)('%s', (_, __, schema, hasRoles) => {
       expect(await w.reached(again.tags.change(tags => tags.add('reloaded')))).toBe('ok')
       expect([...server.tags.value].sort()).toEqual(['from two', 'later', 'reloaded'])
       expect(w.rejections).toEqual([])
+    }),
+  )
+
+  test(
+    'a tab takes over a storage whose outbox has a change that this tab knows as rejected',
+    story(hasRoles, async w => {
+      const server = await w.serve(schema, { rules })
+      const [offline, line, tabs, disk] = [w.at.line(), w.at.line(), w.channel(), w.disk()]
+      for (const each of [offline, line]) each.cut()
+      const one = await w.open(schema, { name: 'one', disk, peers: [tabs, offline] })
+      const two = await w.open(schema, { name: 'two', disk, peers: [tabs, line] })
+      one.transaction(of, ({ tags, total }) => {
+        tags.add('bad')
+        total.increment(100)
+      })
+      expect(await w.until(() => two.tags.value.has('bad'))).toBe(true)
+      tabs.cut('one')
+      one.total.change(total => total.increment())
+      line.heal()
+      await w.pass(5000)
+      expect(two.tags.value.size).toBe(0)
+      await w.close(one)
+      await w.pass(5000)
+      expect(await w.reached(two.total.change(total => total.increment(10)))).toBe('ok')
+      expect([server, two].map(({ total, tags }) => [total.value, tags.value.size])).toEqual([
+        [11, 0],
+        [11, 0],
+      ])
+    }),
+  )
+
+  test(
+    'a tab that has taken over a storage reports its earlier change that the server lost',
+    story(hasRoles, async w => {
+      const lost = await w.serve(schema)
+      const [line, tabs, disk] = [w.at.line(), w.channel(), w.disk()]
+      const tab = () => w.open(schema, { disk, peers: [tabs, line] })
+      const [one, two] = [await tab(), await tab()]
+      expect(
+        await w.reached(
+          two.tags.change(tags => tags.add('x')),
+          'all',
+        ),
+      ).toBe('ok')
+      await w.close(one)
+      await w.pass(5000)
+      await w.close(lost)
+      await w.serve(schema, { authorize: () => ({ write: ['total'] }) })
+      await w.pass(10_000)
+      expect([two.tags.value.size, w.rejections.map(({ data }) => data)]).toEqual([0, [['tags']]])
     }),
   )
 
