@@ -15,7 +15,7 @@ import {
 } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { type AnyEdit, story } from './stories'
+import { type AnyEdit, type Story, story } from './stories'
 
 type Recipe = (edit: AnyEdit) => unknown
 
@@ -98,6 +98,22 @@ const cases: Record<string, Case> = {
     outcomes: ['failed'],
     value: 1001,
   },
+  'the reset of a count that it had not touched': {
+    ...counters,
+    type: resettableCounter(),
+    overturned() {},
+    pending: [count(100), counter => counter.reset(), count(10_000)],
+    later() {},
+    outcomes: ['ok', 'ok', 'ok'],
+    value: 10_000,
+  },
+  'a count after the reset of its count': {
+    ...counters,
+    type: resettableCounter(),
+    pending: [count(100), counter => counter.reset(), count(10_000)],
+    outcomes: ['ok', 'failed', 'ok'],
+    value: 11_101,
+  },
   'the deletion of a row that it had edited': {
     type: orMap(struct({ votes: pnCounter() })),
     saved: vote('x', 1),
@@ -121,45 +137,83 @@ const cases: Record<string, Case> = {
 const plain = (value: AnyEdit): unknown =>
   typeof value === 'object' ? [...(Array.isArray(value) ? value : value.keys())].sort() : value
 
+/**
+ * Runs a case, and returns the outcomes of Eve's changes and each store's value.
+ *
+ * @param restorer If set, the server confirms Eve's changes before it crashes, and this user returns first.
+ */
+async function overturn(w: Story, order: string, each: Case, restorer?: string) {
+  const schema = { field: eventual(each.type), forbidden: eventual(pnCounter()) }
+  const [disk, toBob, toEve, toReader] = [w.disk(), w.at.line(), w.at.line(), w.at.line()]
+  const crashing = await w.serve(schema, { disk })
+  const bob: AnyEdit = await w.open(schema, { name: 'bob', peers: [toBob] })
+  const eve: AnyEdit = await w.open(schema, { name: 'eve', peers: [toEve] })
+  const reader: AnyEdit = await w.open(schema, { name: 'reader', peers: [toReader] })
+  bob.field.change(each.saved)
+  await w.pass(2000)
+  disk.delayMs = 50_000
+  bob.transaction('eventual', ({ field, forbidden }: AnyEdit) => {
+    each.overturned(field)
+    forbidden.increment()
+  })
+  // The change reaches the server, but its author gets no confirmation.
+  await w.pass(8)
+  toBob.cut()
+  expect(await w.until(() => eve.forbidden.value === 1)).toBe(true)
+  if (restorer === undefined) toEve.cut()
+  const receipts = each.pending.map(recipe => eve.field.change(recipe))
+  await w.pass(500)
+  for (const line of [toEve, toReader]) line.cut()
+  w.crash(crashing)
+  disk.delayMs = 2
+  const server = await w.serve(schema, { disk, rules: rulesOf(schema, { forbidden: () => 'No' }) })
+  if (order === 'before the rejection is saved') disk.delayMs = 3000
+  toBob.heal()
+  await w.pass(1000)
+  if (order === 'last') bob.field.change(each.later)
+  await w.pass(1000)
+  for (const line of restorer === 'a reader' ? [toReader, toEve] : [toEve, toReader]) {
+    line.heal()
+    await w.pass(20_000)
+  }
+  if (order !== 'last') bob.field.change(each.later)
+  await w.pass(1000)
+  const outcomes = []
+  for (const { operation } of receipts) outcomes.push(await w.reached(eve.receipt(operation)))
+  return { outcomes, values: [server, bob, eve, reader].map(({ field }) => plain(field.value)) }
+}
+
+/** The results that differ if Eve's changes are restored in their accepted form. */
+const restored: Record<string, Partial<Case>> = {
+  'the removal of an element that it had added again': { outcomes: ['ok', 'ok'] },
+  'adding and removing an element that it had removed': { outcomes: ['ok', 'ok'] },
+  'the removal of an element whose length it had raised': { outcomes: ['ok'] },
+  'a write over it in an mvRegister': { outcomes: ['ok'], value: ['pending', 'saved'] },
+  'the reset of its count': { outcomes: ['unknown'] },
+  'the reset of a count that it had not touched': { outcomes: ['unknown', 'unknown', 'unknown'] },
+  'a count after the reset of its count': { outcomes: ['ok', 'unknown', 'ok'] },
+  'the deletion of a row that it had edited': { outcomes: ['unknown', 'ok'] },
+}
+
 describe.each(['before the rejection is saved', 'before its author writes again', 'last'])(
   'the other user returns %s',
   order => {
     test.each(Object.entries(cases))(
       '%s keeps its effect, or is rejected',
-      story(true, async (w, _: string, { type, saved, overturned, pending, later, outcomes, value }: Case) => {
-        const schema = { field: eventual(type), forbidden: eventual(pnCounter()) }
-        const [disk, toBob, toEve] = [w.disk(), w.at.line(), w.at.line()]
-        const crashing = await w.serve(schema, { disk })
-        const bob: AnyEdit = await w.open(schema, { name: 'bob', peers: [toBob] })
-        const eve: AnyEdit = await w.open(schema, { name: 'eve', peers: [toEve] })
-        bob.field.change(saved)
-        await w.pass(2000)
-        disk.delayMs = 50_000
-        bob.transaction('eventual', ({ field, forbidden }: AnyEdit) => {
-          overturned(field)
-          forbidden.increment()
-        })
-        // The change reaches the server, but its author gets no confirmation.
-        await w.pass(8)
-        toBob.cut()
-        expect(await w.until(() => eve.forbidden.value === 1)).toBe(true)
-        toEve.cut()
-        w.crash(crashing)
-        disk.delayMs = 2
-        const receipts = pending.map(recipe => eve.field.change(recipe))
-        const server = await w.serve(schema, { disk, rules: rulesOf(schema, { forbidden: () => 'No' }) })
-        if (order === 'before the rejection is saved') disk.delayMs = 3000
-        toBob.heal()
-        await w.pass(1000)
-        if (order === 'last') bob.field.change(later)
-        await w.pass(1000)
-        toEve.heal()
-        await w.pass(20_000)
-        if (order !== 'last') bob.field.change(later)
-        await w.pass(1000)
-        for (const [at, receipt] of receipts.entries()) expect(await w.reached(receipt)).toBe(outcomes[at])
-        expect([server, bob, eve].map(({ field }) => plain(field.value))).toEqual([value, value, value])
+      story(true, async (w, _: string, each: Case) => {
+        const { outcomes, values } = await overturn(w, order, each)
+        expect([outcomes, values]).toEqual([each.outcomes, values.map(() => each.value)])
         expect(w.rejections).toHaveLength(1 + outcomes.filter(kind => kind === 'failed').length)
+      }),
+    )
+
+    test.each(Object.keys(cases).flatMap(name => ['its author', 'a reader'].map(restorer => [name, restorer])))(
+      '%s was confirmed too, and cancels no later count if %s restores it',
+      story(true, async (w, name: string, restorer: string) => {
+        const each = { ...cases[name]!, ...restored[name] }
+        const { outcomes, values } = await overturn(w, order, each, restorer)
+        expect([outcomes, values]).toEqual([each.outcomes, values.map(() => each.value)])
+        if (outcomes.includes('unknown')) expect(w.warnings).toContainEqual(expect.stringContaining('lost changes'))
       }),
     )
   },

@@ -75,7 +75,7 @@ export interface Reason {
   readonly sender?: string
 }
 
-/** The answer to `follow` for one class. `seen` is only sent with `repair`. */
+/** The answer to `follow` for one class. Only `repair` has `seen`, and its ledger names the follower's overturned changes. */
 export interface Verdict extends Claim {
   readonly action: 'open' | 'repair' | 'reset'
   readonly isEmpty: boolean

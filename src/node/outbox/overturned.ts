@@ -21,6 +21,7 @@ import { showsSame } from '../../types/looks-same'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { dotsOf, type Entry } from './entry'
 import { commonDots } from './ledger'
+import { isDecided, withoutDots } from './pending'
 import type { Base } from './settings'
 
 type Version = Delta<AnyCrdt>
@@ -29,14 +30,22 @@ type Version = Delta<AnyCrdt>
 export const overturnedBy = (old: Base, next: Base): CausalContext =>
   commonDots(subtractContexts(next.ledger.voids, old.ledger.voids), old.version.seen)
 
-/** Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. */
+/**
+ * Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. An entry that the server had
+ * confirmed and has lost too counts only if it has an overturned total, which would cancel that writer's later counts.
+ */
 export function dependentOn(
   type: AnyCrdt,
   overturned: CausalContext,
-  [old, next]: readonly [Version, Version],
+  [{ version: old }, { version, ledger }]: readonly [Base, Base],
   entries: readonly Entry[],
 ): CausalContext {
-  if (entries.length === 0) return emptyContext()
+  const undecided = entries.filter(({ delta }) => !isDecided(type, version.seen, ledger, delta))
+  if (undecided.length === 0) return emptyContext()
+  const next = withoutDots(
+    version,
+    undecided.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext()),
+  )
   // Both versions have the concurrent changes, so they differ only by what the server has lost.
   const state: unknown = type.join(old.state, next.state, old.seen, subtractContexts(next.seen, overturned), null)
   const seen = joinContexts(old.seen, next.seen)
@@ -54,8 +63,8 @@ export function dependentOn(
     return hasSameEffect(type, [delta, form], [after, rebased]) ? rebased : undefined
   }
   let dependent = emptyContext()
-  for (const { delta, isVoid } of entries) {
-    const isOpen = !isVoid && contextsDisjoint(dotsOf(delta), seen)
+  for (const { delta, isVoid } of undecided) {
+    const isOpen = !isVoid && (contextsDisjoint(dotsOf(delta), old.seen) || hasTotalsOf(type, delta, overturned.ids))
     const after = merge(type, actual, delta)
     const rebased = withRebased(delta, isOpen, after)
     if (isOpen && rebased === undefined) dependent = joinContexts(dependent, dotsOf(delta))
@@ -64,7 +73,8 @@ export function dependentOn(
   return dependent
 }
 
-function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
+/** Returns true if some changes hold a counter total of one of these writers, as a reset does. */
+export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
   if (writers.length === 0) return false
   const named = new Set<ReplicaId>()
   for (const { type: field, parts } of fieldsAcross(type, state))

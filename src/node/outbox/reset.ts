@@ -33,6 +33,7 @@ import { claimOf, endLinks, follow } from './follow'
 import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
+import { hasTotalsOf } from './overturned'
 import { rebuildShown } from './pending'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
@@ -53,7 +54,7 @@ export function repairOrReset(
     const { type } = settings[of]
     const { replica } = context[of].sync
     const { ledger, lacks } = claimOf(context, settings[of])
-    const { seen } = verdicts[of]
+    const { seen, ledger: overturned } = verdicts[of]
     const contact = contactOf(context, from)
     // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it in turn for ever.
     if (!isServer(context.outbox, contact)) {
@@ -61,7 +62,9 @@ export function repairOrReset(
       setLink(context, from, of, { offered: replica.seen })
     }
     const isWhole = !hasDots(seen) || hasDots(missingAnywhere(ledger)) || editionOf(replica.seen) !== ''
-    const bytes = encodeQuickly(type, isWhole ? deltaOf(replica) : loggedChanges(type, replica, seen).delta)
+    const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
+    // Only a whole state shows the upstream that a total includes an amount which it has rejected.
+    const bytes = encodeQuickly(type, news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(replica))
     postInOrder(context, settings, from, {
       kind: 'repair',
       of,

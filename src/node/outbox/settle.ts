@@ -90,11 +90,16 @@ export function settleOutbox(
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
   // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
   const mustVeto = (entry: Entry): boolean =>
-    (base?.vetoed !== undefined && isIn(base.vetoed, entry)) ||
     (refused !== undefined &&
       [entry.delta.ahead, entry.undoes].some(dots => dots && !contextsDisjoint(dots, refused.dots))) ||
     (needsHidden(type, rejected, entry, lacks) &&
       hidden.some(each => !hasMissed(pass.trail, entry, dotsOf(each)) && needsHidden(type, each, entry, lacks)))
+  const kept = (entry: Entry): Entry | string => {
+    if (entry.isVoid) return entry
+    const isVetoed = (base?.vetoed !== undefined && isIn(base.vetoed, entry)) || (isOpen.has(entry) && mustVeto(entry))
+    const form = isVetoed ? { ...entry, isVetoed } : entry
+    return isOpen.has(entry) ? rebasedOrVetoed(type, pass, form, start.seen) : form
+  }
   for (const entry of entries) {
     const dots = dotsOf(entry.delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
@@ -104,12 +109,7 @@ export function settleOutbox(
       continue
     }
     const isVoided = !entry.isVoid && isIn(ledger.voids, entry)
-    const form =
-      isDropped || isVoided
-        ? unknownReason
-        : entry.isVoid || !isOpen.has(entry)
-          ? entry
-          : rebasedOrVetoed(type, pass, mustVeto(entry) ? { ...entry, isVetoed: true } : entry, start.seen)
+    const form = isDropped || isVoided ? unknownReason : kept(entry)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
@@ -175,7 +175,7 @@ export function settleAfterReset(
   const standing = subtractContexts(outbox.dots, outbox.voids)
   const overturned = subtractContexts(overturnedBy(old, next), outbox.dots)
   const entries = hasDots(overturned) ? withSeeds(type, allEntries(type, outbox, schemasOf(context)), seeds) : []
-  const vetoed = dependentOn(type, overturned, [old.version, next.version], entries)
+  const vetoed = dependentOn(type, overturned, [old, next], entries)
   if (seeds.length === 0 && !hasDots(vetoed) && contextsDisjoint(standing, next.ledger.voids)) return false
   settleOutbox(context, settings, of, { ...baseAfterReset(context, type, outbox, old, next), lostSeeds: seeds, vetoed })
   return true

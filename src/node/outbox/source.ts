@@ -22,7 +22,7 @@ import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { agree, canCombine, hasLostRewrite, listedFields, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { claimOf } from './follow'
-import { emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
+import { commonDots, emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
 import type { Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
@@ -151,7 +151,10 @@ function verdictOn(
   if (!canReset) return undefined
   // With missing dots, a difference would not do: the follower sends all that it has.
   const known = hasDots(missingAnywhere(ledger)) ? emptyContext() : ours.seen
-  if (hasNews && !hasRepaired) return { ...verdict, action: 'repair', seen: known }
+  if (hasNews && !hasRepaired) {
+    const voids = commonDots(subtractContexts(publishedLedger(context, of).voids, theirs.ledger.voids), theirs.seen)
+    return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
+  }
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
 }
 

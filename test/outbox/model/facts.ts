@@ -238,6 +238,16 @@ export class Facts {
     )
   }
 
+  /** The limit "A restored change keeps its accepted form": the server had lost it, and a change to the token that it has now rejected. */
+  isRestoredOnOverturned(change: Change, field: string, token: string): boolean {
+    const acceptedMs = change.answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
+    const earlier = (['adds', 'removes'] as const).flatMap(verb => this.changesThat(verb, field, token))
+    return (
+      this.lossesOf(change).some(({ atMs }) => acceptedMs !== undefined && acceptedMs <= atMs) &&
+      earlier.some(other => other.number < change.number && this.isDisputed(other))
+    )
+  }
+
   /** Returns true if the server accepted a change, lost it, and then rejected it. */
   isDisputed(change: Change): boolean {
     // A tab that has crashed gets no answer, but another one reports the rejection.

@@ -268,7 +268,8 @@ class Oracle {
     else {
       const remover = facts.changesThat('removes', field, token).find(change => this.isFinal(field, token, change))
       const overwriter = remover ?? this.overwriterOf(field, token)
-      if (overwriter) history.find('revived', `${name} is visible, although ${changeText(overwriter)} removed it`)
+      if (overwriter && !facts.isRestoredOnOverturned(overwriter, field, token))
+        history.find('revived', `${name} is visible, although ${changeText(overwriter)} removed it`)
     }
   }
 
