@@ -81,7 +81,9 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
   const delta = withFittingStamps(judging, held.replica, unfitted)
   const isRestamped = delta.state !== unfitted.state
-  const voids = joinContexts(repair.ledger.voids, commonDots(repair.unverified, held.ledger.voids))
+  // An import has no verdicts to compare. What an edge has taken from its clients, it holds as accepted.
+  const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
+  const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
   const lacks = unite(repair.lacks, lacksFor(context, settings[of], from))
   // A client of an earlier release could not change the fields that it lacked.
