@@ -46,6 +46,44 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'a change that the server has lost and then rejected does not return through an edge',
+    story(hasRoles, async w => {
+      const [disk, at, uplink, toBob, toReader] = [w.disk(), w.address(), w.at.line(), w.at.line(), w.at.line()]
+      const toEdge = at.line()
+      const crashing = await w.serve(schema, { disk })
+      const edge = await w.serve(schema, { replica: 'edge', peers: [at, uplink], authorize: () => true })
+      toEdge.cut()
+      const bob = await w.open(schema, { name: 'bob', peers: [toBob] })
+      const reader = await w.open(schema, { name: 'reader', peers: [toReader, toEdge] })
+      await w.pass(2000)
+      uplink.cut()
+      disk.delayMs = 50_000
+      bob.transaction(of, ({ tags, total, score }) => [tags.add('bad'), total.increment(100), score.increment()])
+      // The change reaches the server, but its author gets no confirmation.
+      await w.pass(8)
+      toBob.cut()
+      expect(await w.until(() => reader.total.value === 100)).toBe(true)
+      // With this reset, the edge sends its whole state as a repair.
+      reader.score.change(score => score.reset())
+      await w.pass(500)
+      toReader.cut()
+      w.crash(crashing)
+      disk.delayMs = 2
+      toEdge.heal()
+      await w.pass(40_000)
+      expect(edge.total.value).toBe(100)
+      const server = await w.serve(schema, { disk, rules })
+      toBob.heal()
+      await w.pass(40_000)
+      expect(w.rejections.map(({ reason }) => reason)).toEqual(['No bad tags'])
+      uplink.heal()
+      await w.pass(40_000)
+      const values = [server, edge, bob, reader].map(({ tags, total }) => [tags.value.size, total.value])
+      expect(values).toEqual(values.map(() => [0, 0]))
+    }),
+  )
+
+  test(
     'text next to a change that the edge has forbidden counts if its client goes to the central server',
     story(hasRoles, async w => {
       const [at, uplink, direct] = [w.address(), w.at.line(), w.at.line()]
