@@ -210,6 +210,7 @@ export class Facts {
     // If it now accepts what it had rejected, no field can be restored.
     const blocksRepair = (other: Change): boolean =>
       (sharesField(other) && this.isDisputed(other)) ||
+      (this.isAcceptedOnSecondTry(other) && this.history.statistics.has(otherVerdicts)) ||
       (this.isRevivedByBackup(other) &&
         (this.history.statistics.has(otherVerdicts) || [...other.shownBy.keys()].some(({ isLast }) => isLast)))
     // Several servers refuse such a repair as a whole, and record no missing dots.
@@ -235,6 +236,18 @@ export class Facts {
     return losses.some(
       ({ atMs, keptMs }) =>
         atMs >= failedMs && ((keptMs >= change.atMs && wasLostSince(keptMs)) || (isAtOtherUser && keptMs <= failedMs)),
+    )
+  }
+
+  /**
+   * Returns true if a change that a rule forbids alone was accepted only after the server lost its disk or restored a backup. The server
+   * may have rejected it before, without its author's knowledge.
+   */
+  private isAcceptedOnSecondTry(change: Change): boolean {
+    const acceptedMs = change.answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
+    return (
+      change.effects.some(({ adds }) => adds.some(isBad)) &&
+      this.lossesOf(change).some(({ atMs, isCrash }) => !isCrash && acceptedMs !== undefined && atMs <= acceptedMs)
     )
   }
 
