@@ -21,8 +21,8 @@ import { showsSame } from '../../types/looks-same'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { dotsOf, type Entry } from './entry'
 import { commonDots } from './ledger'
-import { isDecided, withoutDots } from './pending'
 import type { Base } from './settings'
+import { undecidedIn } from './settle-step'
 
 type Version = Delta<AnyCrdt>
 
@@ -40,12 +40,8 @@ export function dependentOn(
   [{ version: old }, { version, ledger }]: readonly [Base, Base],
   entries: readonly Entry[],
 ): CausalContext {
-  const undecided = entries.filter(({ delta }) => !isDecided(type, version.seen, ledger, delta))
+  const [undecided, next] = undecidedIn(type, version, ledger, entries)
   if (undecided.length === 0) return emptyContext()
-  const next = withoutDots(
-    version,
-    undecided.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext()),
-  )
   // Both versions have the concurrent changes, so they differ only by what the server has lost.
   const state: unknown = type.join(old.state, next.state, old.seen, subtractContexts(next.seen, overturned), null)
   const seen = joinContexts(old.seen, next.seen)

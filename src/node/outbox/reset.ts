@@ -28,7 +28,7 @@ import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
 import { lacksOf } from '../replicated/partial-state'
 import { fieldsAcross } from '../sync/leaf-fields'
-import { contactOf, followerOf, isServer, markDirty, ownerOf, setClass, setFollower, setLink } from './context'
+import { contactOf, followerOf, isServer, markDirty, setClass, setFollower, setLink } from './context'
 import { claimOf, endLinks, follow } from './follow'
 import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
@@ -37,7 +37,7 @@ import { hasTotalsOf } from './overturned'
 import { rebuildShown } from './pending'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
-import { settleAfterReset } from './settle'
+import { isOwnWriter, settleAfterReset } from './settle'
 import type { Reset } from './state'
 import { postInOrder } from './submit'
 
@@ -168,8 +168,7 @@ function reportRefusals(
   lost: CausalContext,
   unverified: CausalContext,
 ): void {
-  const owners = [ownerOf(context.self), ...context.outbox.earlierOwners]
-  const own = mapReplicas(lost, (runs, id) => (owners.includes(ownerOf(id)) ? runs : undefined))
+  const own = mapReplicas(lost, (runs, id) => (isOwnWriter(context, id) ? runs : undefined))
   const fields = fieldsAcross(settings[of].type, old.state)
   const namesWriter = (name: string, { ids }: CausalContext): boolean => {
     const writers = new Set<ReplicaId>()

@@ -23,6 +23,7 @@ import { fieldsAcross } from '../sync/leaf-fields'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, type Entry } from './entry'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { isDecided, withoutDots } from './pending'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
   readonly now: Version
@@ -35,6 +36,18 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   readonly irreversible: CausalContext
   /** Only if the versions have missing dots: their ledger, and the join of the void changes as they were made. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
+}
+
+/** Returns the entries that a version has not decided, and that version without their dots, so that they can be merged again. */
+export function undecidedIn(
+  type: AnyCrdt,
+  version: Delta<AnyCrdt>,
+  ledger: Ledger,
+  entries: readonly Entry[],
+): readonly [undecided: readonly Entry[], start: Delta<AnyCrdt>] {
+  const undecided = entries.filter(({ delta }) => !isDecided(type, version.seen, ledger, delta))
+  const dots = undecided.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  return [undecided, withoutDots(version, dots)]
 }
 
 /** @param hasUndo by default true if an undo history may have some of the entries. */

@@ -50,7 +50,7 @@ import { dependentOn, overturnedBy } from './overturned'
 import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
-import { advanced, blanked, isIn, rebasedOrVetoed, startPass, withLoss } from './settle-step'
+import { advanced, blanked, isIn, rebasedOrVetoed, startPass, undecidedIn, withLoss } from './settle-step'
 import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
@@ -72,11 +72,7 @@ export function settleOutbox(
   } = base ?? { version: confirmedOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
   const { outbox: before, reported } = followerOf(context, of)
   const entries = withSeeds(type, allEntries(type, before, schemasOf(context)), base?.lostSeeds ?? [])
-  const open = entries.filter(({ delta }) => !isDecided(type, version.seen, baseLedger, delta))
-  const start = withoutDots(
-    version,
-    open.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext()),
-  )
+  const [open, start] = undecidedIn(type, version, baseLedger, entries)
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
@@ -249,6 +245,11 @@ export function dropEntry(
   context.effects.push({ kind: 'warning', text })
 }
 
+/** Returns true if a writer has the owner of this store, or one that this store had before a takeover. */
+export function isOwnWriter({ self, outbox }: StepContext, writer: string): boolean {
+  return [ownerOf(self), ...outbox.earlierOwners].includes(ownerOf(writer))
+}
+
 /** A neighbor that is still connected reports its own changes, and so do the clients of an edge. */
 function report(
   context: StepContext,
@@ -258,10 +259,9 @@ function report(
   why: Reason,
   before: Delta<AnyCrdt>,
 ): void {
-  const { contacts, upstream, earlierOwners } = context.outbox
+  const { contacts, upstream } = context.outbox
   const writer = authorOf(delta)
-  const isOfOther =
-    (isForeign || context.outbox.decides) && ![ownerOf(context.self), ...earlierOwners].includes(ownerOf(writer))
+  const isOfOther = (isForeign || context.outbox.decides) && !isOwnWriter(context, writer)
   if (isOfOther || contacts.has(replicaIdParts(writer).name)) return
   const peer =
     (upstream === undefined ? undefined : (contacts.get(upstream)?.hello?.path[0] ?? upstream)) ?? 'the server'

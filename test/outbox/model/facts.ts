@@ -7,6 +7,10 @@ import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
 import { isBad } from './tokens'
 
+/** Returns when the author first learned that the server had accepted a change. */
+const acceptedMsOf = ({ answers }: Change): number | undefined =>
+  answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
+
 export class Facts {
   constructor(
     private readonly schedule: Schedule,
@@ -244,7 +248,7 @@ export class Facts {
    * may have rejected it before, without its author's knowledge.
    */
   private isAcceptedOnSecondTry(change: Change): boolean {
-    const acceptedMs = change.answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
+    const acceptedMs = acceptedMsOf(change)
     return (
       change.effects.some(({ adds }) => adds.some(isBad)) &&
       this.lossesOf(change).some(({ atMs, isCrash }) => !isCrash && acceptedMs !== undefined && atMs <= acceptedMs)
@@ -253,7 +257,7 @@ export class Facts {
 
   /** The limit "A restored change keeps its accepted form": the server had lost it, and a change to the token that it has now rejected. */
   isRestoredOnOverturned(change: Change, field: string, token: string): boolean {
-    const acceptedMs = change.answers.find(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)?.atMs
+    const acceptedMs = acceptedMsOf(change)
     const earlier = (['adds', 'removes'] as const).flatMap(verb => this.changesThat(verb, field, token))
     return (
       this.lossesOf(change).some(({ atMs }) => acceptedMs !== undefined && acceptedMs <= atMs) &&
