@@ -139,6 +139,7 @@ class Oracle {
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
+    else if (this.editsOutdatedCopy(change)) history.count('rejected edit of a void element')
     else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
@@ -161,6 +162,24 @@ class Oracle {
           !this.end.get(field)?.get(token)
         )
       }),
+    )
+  }
+
+  /** The exception "A change edits a list item whose deletion and restoring undo are both rejected", if another store has edited it. */
+  private editsOutdatedCopy({ effects, number, life }: Change): boolean {
+    const { facts } = this
+    const isVoidUndo = (other: Change): boolean =>
+      other.life.user === life.user && other.number < number && !!other.reverts && !this.isPossible(other)
+    const isOfOtherStore = (other: Change): boolean => other.life !== life && this.isPossible(other)
+    return effects.some(
+      ({ field, touches }) =>
+        facts.isSequence(field) &&
+        facts.traitsOf(field).hasWholeRows &&
+        touches.some(
+          token =>
+            facts.changesThat('adds', field, token).some(isVoidUndo) &&
+            facts.changesThat('touches', field, token).some(isOfOtherStore),
+        ),
     )
   }
 
