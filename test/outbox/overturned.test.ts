@@ -24,6 +24,8 @@ interface Case {
   readonly saved: Recipe
   readonly overturned: Recipe
   readonly pending: readonly Recipe[]
+  /** Each is made at the same time in another tab, which has no server connection. */
+  readonly inOtherTabs?: readonly Recipe[]
   /** Made by the author of the overturned change, after its rejection. */
   readonly later: Recipe
   readonly outcomes: readonly string[]
@@ -72,6 +74,13 @@ const cases: Record<string, Case> = {
     value: ['later', 'y'],
   },
   'a write over it in an mvRegister': { ...writes, type: mvRegister(), outcomes: ['failed'], value: ['saved'] },
+  'writes of three tabs over it in an mvRegister': {
+    ...writes,
+    type: mvRegister(),
+    inOtherTabs: [write('second'), write('third')],
+    outcomes: ['failed', 'failed', 'failed'],
+    value: ['saved'],
+  },
   'a write over it in an lwwRegister': { ...writes, type: lwwRegister(''), outcomes: ['ok'], value: 'pending' },
   'the deletion of its key in an lwwMap': {
     type: lwwMap(),
@@ -147,7 +156,11 @@ async function overturn(w: Story, order: string, each: Case, restorer?: string) 
   const [disk, toBob, toEve, toReader] = [w.disk(), w.at.line(), w.at.line(), w.at.line()]
   const crashing = await w.serve(schema, { disk })
   const bob: AnyEdit = await w.open(schema, { name: 'bob', peers: [toBob] })
-  const eve: AnyEdit = await w.open(schema, { name: 'eve', peers: [toEve] })
+  const [channel, device] = [w.channel(), w.disk()]
+  const eve: AnyEdit = await w.open(schema, { name: 'eve', disk: device, peers: [channel, toEve] })
+  const tabs: AnyEdit[] = []
+  for (const _ of each.inOtherTabs ?? [])
+    tabs.push(await w.open(schema, { name: `tab ${tabs.length}`, disk: device, peers: [channel] }))
   const reader: AnyEdit = await w.open(schema, { name: 'reader', peers: [toReader] })
   bob.field.change(each.saved)
   await w.pass(2000)
@@ -159,9 +172,12 @@ async function overturn(w: Story, order: string, each: Case, restorer?: string) 
   // The change reaches the server, but its author gets no confirmation.
   await w.pass(8)
   toBob.cut()
-  expect(await w.until(() => eve.forbidden.value === 1)).toBe(true)
+  expect(await w.until(() => [eve, ...tabs].every(({ forbidden }) => forbidden.value === 1))).toBe(true)
   if (restorer === undefined) toEve.cut()
-  const receipts = each.pending.map(recipe => eve.field.change(recipe))
+  const changes = [
+    ...each.pending.map(recipe => [eve, recipe]),
+    ...tabs.map((tab, at) => [tab, each.inOtherTabs![at]]),
+  ].map(([store, recipe]) => [store, store.field.change(recipe).operation])
   await w.pass(500)
   for (const line of [toEve, toReader]) line.cut()
   w.crash(crashing)
@@ -179,8 +195,8 @@ async function overturn(w: Story, order: string, each: Case, restorer?: string) 
   if (order !== 'last') bob.field.change(each.later)
   await w.pass(1000)
   const outcomes = []
-  for (const { operation } of receipts) outcomes.push(await w.reached(eve.receipt(operation)))
-  return { outcomes, values: [server, bob, eve, reader].map(({ field }) => plain(field.value)) }
+  for (const [store, operation] of changes) outcomes.push(await w.reached(store.receipt(operation)))
+  return { outcomes, values: [server, bob, eve, reader, ...tabs].map(({ field }) => plain(field.value)) }
 }
 
 /** The results that differ if Eve's changes are restored in their accepted form. */
@@ -189,6 +205,10 @@ const restored: Record<string, Partial<Case>> = {
   'adding and removing an element that it had removed': { outcomes: ['ok', 'ok'] },
   'the removal of an element whose length it had raised': { outcomes: ['ok'] },
   'a write over it in an mvRegister': { outcomes: ['ok'], value: ['pending', 'saved'] },
+  'writes of three tabs over it in an mvRegister': {
+    outcomes: ['ok', 'ok', 'ok'],
+    value: ['pending', 'saved', 'second', 'third'],
+  },
   'the reset of its count': { outcomes: ['unknown'] },
   'the reset of a count that it had not touched': { outcomes: ['unknown', 'unknown', 'unknown'] },
   'a count after the reset of its count': { outcomes: ['ok', 'unknown', 'ok'] },

@@ -13,6 +13,7 @@ import {
   rangeContext,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
+import type { ReplicaId } from '../../core/clock/replica-id'
 import {
   countReplicas,
   emptyReplicaMap,
@@ -77,11 +78,32 @@ export function startTrail(base: Delta<AnyCrdt>): Trail {
   return { base, steps: none, changed: emptyContext(), seenBy: none, versions: none }
 }
 
+/** A store receives the changes of a writer in order, so the highest dot stands for all earlier ones. */
+const withEarlier = (dots: CausalContext): CausalContext => mapReplicas(dots, runs => [1, runs.at(-1) as number])
+
 function seenByAuthor({ seenBy, changed }: Trail, entry: Entry): CausalContext {
   const id = authorOf(entry.delta)
-  // A store receives the changes of a writer in order, so the highest dot stands for all earlier ones.
-  const gained = mapReplicas(entry.saw ?? changed, runs => [1, runs.at(-1) as number])
-  return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), gained)
+  return joinContexts(getOf(seenBy, id) ?? rangeContext(id, 1, counterMax), withEarlier(entry.saw ?? changed))
+}
+
+/** Returns the entries of one writer and those that it has seen, in the order in which it saw them. */
+export function asSeenBy(id: ReplicaId, entries: readonly Entry[]): readonly Entry[] {
+  const ordered: Entry[] = []
+  let unseen: Entry[] = []
+  for (const entry of entries) {
+    if (authorOf(entry.delta) !== id) {
+      unseen.push(entry)
+      continue
+    }
+    const gained = entry.saw && withEarlier(entry.saw)
+    if (gained === undefined || countReplicas(gained) > 0) {
+      const earlier = unseen
+      unseen = []
+      for (const other of earlier) (!gained || contextLeq(dotsOf(other.delta), gained) ? ordered : unseen).push(other)
+    }
+    ordered.push(entry)
+  }
+  return ordered
 }
 
 /** Returns true if some dots are among the changed steps, and the author of an entry saw none of them. */

@@ -15,12 +15,13 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { collectIds } from '../../core/codec/id-collector'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta } from '../../replica/replica'
-import { hasTotals, rebaseDelta } from '../../replica/settle'
+import { authorOf, hasTotals, rebaseDelta } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { showsSame } from '../../types/looks-same'
 import { fieldsAcross } from '../sync/leaf-fields'
+import { asSeenBy } from './author-versions'
 import { dotsOf, type Entry } from './entry'
-import { commonDots } from './ledger'
+import { commonDots, hasDots } from './ledger'
 import type { Base } from './settings'
 import { undecidedIn } from './settle-step'
 
@@ -35,6 +36,23 @@ export const overturnedBy = (old: Base, next: Base): CausalContext =>
  * confirmed and has lost too counts only if it has an overturned total, which would cancel that writer's later counts.
  */
 export function dependentOn(
+  type: AnyCrdt,
+  overturned: CausalContext,
+  bases: readonly [old: Base, next: Base],
+  entries: readonly Entry[],
+): CausalContext {
+  const found = dependentInOrder(type, overturned, bases, entries)
+  if (!hasDots(found)) return found
+  // If two tabs replace the same overturned value, the first entry hides that value from the second.
+  return [...new Set(entries.map(({ delta }) => authorOf(delta)))].reduce((all, id) => {
+    const own = asSeenBy(id, entries)
+    const hasSeenAll = own.every((entry, at) => entry === entries[at])
+    return hasSeenAll ? all : joinContexts(all, dependentInOrder(type, overturned, bases, own))
+  }, found)
+}
+
+/** Like `dependentOn`, if each author had seen all earlier entries. */
+function dependentInOrder(
   type: AnyCrdt,
   overturned: CausalContext,
   [{ version: old }, { version, ledger }]: readonly [Base, Base],
