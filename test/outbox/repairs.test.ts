@@ -3,6 +3,7 @@
 import { undoOf } from 'meldkit/edit'
 import { describe, expect, test } from 'vitest'
 import { type Story, story, variants } from './stories'
+import type { Peer } from './world/network'
 
 /** Earlier releases retired writers once there were more than 200, and minutes had passed. */
 const visitors = 210
@@ -17,6 +18,50 @@ async function visit(w: Story, schema: (typeof variants)[number][2]): Promise<vo
 }
 
 describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+  test.each(['another tab', 'two servers'])(
+    'a lost change to a field that its author may no longer read stays missing after a repair through %s',
+    story(hasRoles, async (w, through: string) => {
+      const withList = (_: unknown, { credentials }: { credentials?: unknown }) =>
+        credentials ? { read: ['total'], write: ['total'] } : { write: true }
+      const [serverDisk, disk, tabs, toAnn, toBob] = [w.disk(), w.disk(), w.channel(), w.at.line(), w.at.line()]
+      const start = (name: string, ...peers: Peer[]) =>
+        w.open(schema, { name, replica: 'ann', disk, credentials: 'ann', peers })
+      const serve = (options: object) => w.serve(schema, { members: [], ...options })
+      const first = await serve({ disk: serverDisk })
+      const [author, bob] = [await start('author', toAnn), await w.open(schema, { peers: [toBob] })]
+      const receipt = author.tags.change(tags => tags.add('x'))
+      expect(await w.reached(receipt)).toBe('ok')
+      await w.pass(2000)
+      await w.close(first)
+      const second = await serve({ disk: serverDisk, authorize: withList })
+      await w.pass(10_000)
+      await w.close(author)
+      toBob.cut()
+      await w.close(second)
+      const server = await serve({ authorize: withList })
+      if (through === 'another tab') {
+        await start('offline', tabs)
+        tabs.cut('offline')
+        await start('online', tabs, toAnn)
+        await w.pass(2000)
+        tabs.heal('offline')
+      } else {
+        const other = w.address()
+        await serve({ replica: 'other', peers: [other], authorize: () => ({ read: ['total'], write: [] }) })
+        const toOther = other.line()
+        // The preferred server greets second, but before the other one has answered.
+        toOther.latencyMs = 100
+        toAnn.latencyMs = 110
+        await start('online', toAnn, toOther)
+      }
+      await w.pass(10_000)
+      toBob.heal()
+      await w.pass(20_000)
+      expect([server, bob].map(({ tags }) => [...tags.value])).toEqual([['x'], ['x']])
+      expect(w.warnings).toContainEqual(expect.stringContaining('may lack changes'))
+    }),
+  )
+
   test.each(['save', 'storage'])(
     'a client with a read list keeps syncing after a room with %s lost a change of another user (case 05)',
     story(hasRoles, async (w, keeping: string) => {

@@ -131,11 +131,11 @@ function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boo
 export function termsOf(context: StepContext, settings: OutboxSettings, name: string): Terms {
   const { upstream, contacts } = context.outbox
   return {
-    // A client of unrelated servers has the changes of each. Only an import makes it ask for a repair.
+    // A client of unrelated servers has the changes of each. Only an import or a loss in all makes it ask for a repair.
     isMutual:
       name !== upstream ||
       ([...contacts.keys()].some(other => isSecondServer(context, other)) &&
-        classes.every(of => !hasDots(followerOf(context, of).unverified))),
+        classes.every(of => !followerOf(context, of).isOffering && !hasDots(followerOf(context, of).unverified))),
     // A store with a server of its own keeps its data until that server has seen it.
     canReset:
       name === upstream && (isServer(context.outbox, contactOf(context, name)) || !hasOwnServer(context, settings)),

@@ -208,9 +208,8 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   }
   setLacks(context, settings, of, lacks)
   adoptLedger(context, settings, of, ledger)
-  if (!hasDots(unverified)) return
-  setFollower(context, of, { unverified: emptyContext() })
-  markDirty(context, settings[of], true)
+  setFollower(context, of, { unverified: emptyContext(), isOffering: false })
+  if (hasDots(unverified)) markDirty(context, settings[of], true)
 }
 
 /** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */

@@ -221,6 +221,15 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
 
 /** Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority. */
 export function passRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): void {
+  const { of } = repair
+  const [{ seen }, { unverified }] = [confirmedOf(context, of), followerOf(context, of)]
+  mergeRepair(context, settings, from, repair)
+  // The neighbor's ledger vouches for the other new dots.
+  const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
+  setFollower(context, of, { unverified: joinContexts(unverified, imported) })
+}
+
+function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): void {
   const { of, ledger, lacks } = repair
   const { type } = settings[of]
   const ours = claimOf(context, settings[of])

@@ -109,6 +109,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     shown: replicaOf(id, shown, shown.log),
     isExact: false,
     unverified: emptyContext(),
+    isOffering: false,
     doubtful: doubtfulAfter(
       reset,
       base.ledger,

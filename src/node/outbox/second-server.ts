@@ -18,7 +18,7 @@ import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import type { SyncState } from '../sync/sync-state'
 import { unknownPeer } from '../sync/sync-state'
-import { contactOf, followerOf, markDirty, setFollower, setLink } from './context'
+import { contactOf, followerOf, setFollower, setLink } from './context'
 import { claimOf, endLinks } from './follow'
 import { hasDots } from './ledger'
 import { arrange, isFollowing } from './roles'
@@ -68,8 +68,7 @@ function offerLost(context: StepContext, settings: OutboxSettings): boolean {
   if (!isFollowing(context) || !servers.every(name => contactOf(context, name).source?.isOpen)) return false
   const of = classes.find(each => hasDots(unknownTo(context, servers, each)))
   if (of === undefined) return false
-  setFollower(context, of, { unverified: unknownTo(context, servers, of) })
-  markDirty(context, settings[of], true)
+  setFollower(context, of, { isOffering: true })
   endLinks(context, settings)
   arrange(context, settings)
   return true

@@ -49,6 +49,7 @@ export function startFollower(
       wanted: emptyContext(),
       provisional,
       unverified: unverified ?? shown.seen,
+      isOffering: false,
       doubtful,
       reset: undefined,
       noted: emptyContext(),

@@ -131,6 +131,8 @@ export interface Follower {
   readonly provisional: CausalContext
   /** Confirmed dots that no authority has vouched for: imports, and the data of an earlier release. */
   readonly unverified: CausalContext
+  /** True while a client of several servers offers its upstream the changes that they have all lost. */
+  readonly isOffering: boolean
   /** Dots that an authority has neither taken nor voided. Their receipts are `unknown`, unless a reason says more. */
   readonly doubtful: CausalContext
   readonly reset: Reset | undefined
