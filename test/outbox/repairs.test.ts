@@ -17,7 +17,50 @@ async function visit(w: Story, schema: (typeof variants)[number][2]): Promise<vo
   await w.pass(200_000)
 }
 
-describe.each(variants)('%s', (_, __, schema, hasRoles) => {
+describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+  test.each([
+    ['fewer', undefined, ['total', 'note']],
+    ['more', ['total', 'note'], undefined],
+    ['other', ['total', 'tags'], ['total', 'note']],
+  ])(
+    'a tab without a server restores a lost change through a tab that may read %s fields',
+    story(hasRoles, async (w, _: string, before?: string[], after?: string[]) => {
+      const serve = (read?: string[]) =>
+        w.serve(schema, {
+          authorize: (_: unknown, { credentials }: { credentials?: unknown }) =>
+            credentials && read ? { read, write: read } : { write: true },
+        })
+      const [disk, tabs, toBob] = [w.disk(), w.channel(), w.at.line()]
+      const start = (name: string, ...peers: Peer[]) => w.open(schema, { name, disk, credentials: 'ann', peers })
+      const lost = await serve(before)
+      const [offline, online] = [await start('offline', tabs), await start('online', tabs, w.at.line())]
+      const bob = await w.open(schema, { peers: [toBob] })
+      bob.transaction(of, ({ total, tags, note }) => {
+        total.increment()
+        tags.add('x')
+        note.insert(0, 'a')
+      })
+      await w.pass(2000)
+      toBob.cut()
+      await w.close(online)
+      await w.close(lost)
+      const server = await serve(after)
+      tabs.cut('offline')
+      const again = await start('again', tabs, w.at.line())
+      await w.pass(2000)
+      tabs.heal('offline')
+      await w.pass(10_000)
+      const shown = ({ total, tags, note }: typeof bob) => [total.value, tags.value.size, note.value]
+      const restored = [1, 0, before?.includes('note') === false ? '' : 'a']
+      expect([server, offline, again].map(shown)).toEqual([restored, restored, restored])
+      expect(w.warnings).toContainEqual(expect.stringContaining('may lack changes'))
+      toBob.heal()
+      await w.pass(20_000)
+      const visible = [1, after ? 0 : 1, 'a']
+      expect([server, bob, offline, again].map(shown)).toEqual([[1, 1, 'a'], [1, 1, 'a'], visible, visible])
+    }),
+  )
+
   test.each(['another tab', 'two servers'])(
     'a lost change to a field that its author may no longer read stays missing after a repair through %s',
     story(hasRoles, async (w, through: string) => {

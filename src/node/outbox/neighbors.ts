@@ -236,9 +236,9 @@ function mergeRepair(context: StepContext, settings: OutboxSettings, from: strin
   const delta = decode(type, repair.bytes, limitsFor(context, settings, from, of))
   const isOpen = followerOf(context, of).reset === undefined
   const theirs = { seen: delta.seen, ledger }
-  if (!isOpen || !sameFields(lacks, ours.lacks) || !haveSameHistory(theirs, ours)) return
-  if (!missSameDots(theirs, ours, lacks)) {
-    settings.deciding().takeFields({ context, settings, from, of }, delta, ledger)
+  if (!isOpen || !haveSameHistory(theirs, ours)) return
+  if (!sameFields(lacks, ours.lacks) || !missSameDots(theirs, ours, lacks)) {
+    settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
     return
   }
   const before = confirmedOf(context, of)

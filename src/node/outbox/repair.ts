@@ -30,10 +30,11 @@ import { editionOf } from '../old-storage/edition'
 import { withoutEdition } from '../old-storage/retired-writers'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
+import { lacksOf } from '../replicated/partial-state'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
-import { haveSameMissing, haveSameVerdicts } from './agreement'
+import { haveSameMissing, haveSameVerdicts, withoutHidden } from './agreement'
 import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import {
   contactOf,
@@ -318,16 +319,22 @@ function withAllowedGains(
   return [hasTooManyWriters(judging, held, next) ? held : next, refusals]
 }
 
-/** Joins a neighbor's state field by field, if one of the two has missing dots. This follower then offers the result to its server. */
-export function takeFields(judging: Judging, delta: Delta<AnyCrdt>, ledger: Ledger): void {
+/**
+ * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then offers the result
+ * to its server.
+ */
+export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): void {
   const { context, settings, of } = judging
   const { type } = settings[of]
   const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
-  const offer = { delta, ledger, lacks: noFields }
-  const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
+  const hidden = lacksOf(context, settings[of])
+  const offer = { delta, ledger, lacks: unite(lacks, hidden) }
+  const joined = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
+  const next = { ...joined, ledger: withoutHidden(joined.ledger, hidden) }
   if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return
   refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
-  adopt(judging, held, next, delta)
+  // The delta may have content in fields that this store lacks.
+  adopt(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)
 }
 
 /** Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not allowed. */

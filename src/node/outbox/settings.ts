@@ -15,6 +15,7 @@ import type { Replicated } from '../replicated/peers'
 import type { MessageOf } from '../sync/sync-message'
 import type { OfNode } from './context'
 import type { Entry } from './entry'
+import type { Offer } from './field-join'
 import type { Ledger } from './ledger'
 import type { Body, BodyOf, Notice, OutboxMessage, Repair, Submit, Terms } from './messages'
 import type { Outbox } from './pages'
@@ -84,7 +85,7 @@ export interface Deciding {
   receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
   receiveSubmit(judging: Judging, submit: Submit): void
   receiveRepair(judging: Judging, repair: Repair): void
-  takeFields(judging: Judging, delta: Delta<AnyCrdt>, ledger: Ledger): void
+  takeFields(judging: Judging, offer: Offer): void
   checkAtEdge(judging: Judging, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
   readonly resumeRepairs: Step<[]>
