@@ -61,6 +61,34 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 
+  test.each(['itself', 'another tab'])(
+    'the receipt of a change that a hidden field lacks is unknown in a store that syncs through %s, and never had the change',
+    story(hasRoles, async (w, through: string) => {
+      const lost = await w.serve(schema)
+      const author = await w.open(schema, { peers: [w.at.line()] })
+      await w.open(schema, { peers: [w.at.line()] })
+      const { operation } = author.tags.change(tags => tags.add('x'))
+      await w.pass(2000)
+      await w.close(author)
+      await w.close(lost)
+      const server = await w.serve(schema, {
+        authorize: (_: unknown, { credentials }: { credentials?: unknown }) =>
+          credentials ? { read: ['total'], write: ['total'] } : { write: ['total'] },
+      })
+      await w.pass(10_000)
+      const [disk, tabs] = [w.disk(), w.channel()]
+      const start = (...peers: Peer[]) => w.open(schema, { disk, credentials: 'author', peers })
+      const first = await start(tabs, w.at.line())
+      await w.pass(2000)
+      const asking = through === 'itself' ? first : await start(tabs)
+      await w.pass(2000)
+      expect([server.tags.value.size, await w.reached(asking.receipt(operation!))]).toEqual([0, 'unknown'])
+      if (asking !== first) await w.close(asking)
+      await w.close(first)
+      expect(await w.reached((await start()).receipt(operation!))).toBe('unknown')
+    }),
+  )
+
   test.each(['another tab', 'two servers'])(
     'a lost change to a field that its author may no longer read stays missing after a repair through %s',
     story(hasRoles, async (w, through: string) => {

@@ -200,8 +200,14 @@ export function receiveAnswer(
 
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {
   const { ledger, lacks, isEmpty, reasons } = verdict
-  const { reset, unverified } = followerOf(context, of)
+  const { reset, unverified, doubtful, outbox } = followerOf(context, of)
   keepReasons(context, of, reasons)
+  // Of the other dots, this store knows more than its upstream can tell.
+  const unknown = [outbox.dots, (reset?.old ?? context[of].sync.replica).seen].reduce(
+    subtractContexts,
+    verdict.doubtful,
+  )
+  setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
     return
@@ -209,7 +215,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   setLacks(context, settings, of, lacks)
   adoptLedger(context, settings, of, ledger)
   setFollower(context, of, { unverified: emptyContext(), isOffering: false })
-  if (hasDots(unverified)) markDirty(context, settings[of], true)
+  if (hasDots(unverified) || hasDots(unknown)) markDirty(context, settings[of], true)
 }
 
 /** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */

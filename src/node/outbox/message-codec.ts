@@ -65,6 +65,7 @@ const formats: BodyFormats = {
         lacks,
         isEmpty: flag,
         reasons,
+        doubtful: dots,
       }),
     ),
   },

@@ -81,6 +81,8 @@ export interface Verdict extends Claim {
   readonly isEmpty: boolean
   /** With `open`, the reasons for the follower's voids. With `reset`, the reasons why fields of its repair were refused. */
   readonly reasons: readonly Reason[]
+  /** With `open`, the dots that may be incomplete although `ledger` does not show it, because it leaves out hidden fields. */
+  readonly doubtful: CausalContext
 }
 
 /** Entries of the sender's outbox, in order: their join, or each of them. */

@@ -8,6 +8,7 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
+  joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { emptyReplicaMap } from '../../core/clock/replica-map'
@@ -22,7 +23,7 @@ import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { agree, canCombine, hasLostRewrite, listedFields, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { claimOf } from './follow'
-import { commonDots, emptyLedger, hasDots, missingAnywhere, missingIn } from './ledger'
+import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
@@ -134,7 +135,7 @@ function verdictOn(
   const { ledger } = context.outbox[of]
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   const isEmpty = !hasDots(ours.seen)
-  const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [] }
+  const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [], doubtful: emptyContext() }
   const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) &&
@@ -146,7 +147,9 @@ function verdictOn(
   if (fits && fitsLedger && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
-    return { ...verdict, action: 'open', ledger: withoutHidden({ ...ledger, voids }, lacks), reasons }
+    const shown = withoutHidden({ ...ledger, voids }, lacks)
+    const doubtful = hiddenDoubts(context, settings[of], shown)
+    return { ...verdict, action: 'open', ledger: shown, reasons, doubtful }
   }
   if (!canReset) return undefined
   // With missing dots, a difference would not do: the follower sends all that it has.
@@ -156,6 +159,14 @@ function verdictOn(
     return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
   }
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
+}
+
+/** Returns the dots that a hidden field may lack, although the ledger that a follower gets has them as complete. */
+function hiddenDoubts(context: StepContext, settings: ClassSettings, shown: Ledger): CausalContext {
+  const { ledger, follower } = context.outbox[settings.of]
+  const own = subtractContexts(missingAnywhere(ledger), missingAnywhere(shown))
+  if (follower === undefined || isEmpty(lacksOf(context, settings))) return own
+  return joinContexts(own, commonDots(follower.doubtful, context[settings.of].sync.replica.seen))
 }
 
 /** Only the sender, the author and equal servers learn why a change was rejected. */
