@@ -95,7 +95,10 @@ describe('messages', () => {
       canReset: flag,
       hasRepaired: flag,
     },
-    answer: { round: count, verdicts: byClass(fc.record({ ...claim, action, isEmpty: flag, reasons: few(reason) })) },
+    answer: {
+      round: count,
+      verdicts: byClass(fc.record({ ...claim, action, isEmpty: flag, reasons: few(reason), doubtful: dots })),
+    },
     again: {},
     unfollow: {},
     submit: { of, isRestart: flag, isJoined: flag, version: dots, missing: dots, standing: dots, bytes },
