@@ -393,7 +393,7 @@ class Oracle {
     const mayOutlast = (other: Change): boolean => this.isPossible(other) && !isSeen(other)
     if (!this.isSure(remover) || this.addersOf(field, token).some(mayOutlast)) return false
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
-    if (facts.mayBeRestoredUnseen(remover, field, token)) return false
+    if (facts.mayBeRestoredUnseen(remover, field, token) || this.undoesOnlyRepeat(field, token, remover)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
     if (!facts.traitsOf(field).keeps) return true
     const family = [token, ...facts.ancestorsOf(field, token)]
@@ -404,6 +404,17 @@ class Oracle {
     return !history.changes.some(
       other =>
         (isUndoHere(other) || touches(other)) && (mayOutlast(other) || (other !== remover && !this.isSure(other))),
+    )
+  }
+
+  /** Returns true if an undo reverts a write that repeats another store's value, and a void change had replaced that store's write. */
+  private undoesOnlyRepeat(field: string, token: string, { reverts, number, life }: Change): boolean {
+    const { facts, history } = this
+    const creator = history.creators.get(keyOf(field, token))
+    if (!reverts || !creator || creator.life === life || !this.isPossible(creator)) return false
+    return (
+      facts.changesThat('adds', field, token).some(adder => adder.life === life && reverts.includes(adder)) &&
+      facts.changesThat('removes', field, token).some(other => other.number < number && !this.isPossible(other))
     )
   }
 
