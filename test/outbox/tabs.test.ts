@@ -89,6 +89,33 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'text that a tab types after a rejected change stays, although the server has lost that rejection',
+    story(hasRoles, async w => {
+      const serve = (write: boolean) => w.serve(schema, { rules, authorize: () => ({ write: write || [] }) })
+      const lost = await serve(true)
+      const [line, tabs] = [w.at.line(), w.channel()]
+      const one = await w.open(schema, { name: 'one', peers: [tabs, line] })
+      const two = await w.open(schema, { name: 'two', peers: [tabs] })
+      await w.pass(500)
+      line.cut()
+      one.note.change(note => void note.insert(0, '#'))
+      expect(await w.until(() => two.note.value === '#')).toBe(true)
+      tabs.cut('two')
+      two.note.change(note => void note.insert(1, 'a'))
+      line.heal()
+      await w.pass(10_000)
+      await w.close(lost)
+      const empty = await serve(false)
+      await w.pass(10_000)
+      await w.close(empty)
+      const server = await serve(true)
+      tabs.heal('two')
+      await w.pass(30_000)
+      expect([server, one, two].map(({ note }) => note.value)).toEqual(['a', 'a', 'a'])
+    }),
+  )
+
+  test(
     'the changes of 20 page views count, although each saw only one of two rejected changes',
     story(hasRoles, async w => {
       const server = await w.serve(schema, { rules })

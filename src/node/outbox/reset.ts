@@ -103,7 +103,10 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   // Counter sums must never fall back under one writer.
   const id = getOf(lost, shown.id) === undefined ? shown.id : writerIn(context, of, lifeIn(context.moment))
   if (of === 'causal') context.past = emptyContext()
-  setClass(context, of, { ledger })
+  // Without its void, a reason would stand for a drop.
+  const lostVoids = [ledger.voids, outbox.dots].reduce(subtractContexts, base.ledger.voids)
+  const reasons = context.outbox[of].reasons.filter(({ dots }) => contextsDisjoint(dots, lostVoids))
+  setClass(context, of, { ledger, reasons })
   setFollower(context, of, {
     reset: undefined,
     shown: replicaOf(id, shown, shown.log),
