@@ -18,6 +18,53 @@ async function visit(w: Story, schema: (typeof variants)[number][2]): Promise<vo
 }
 
 describe.each(variants)('%s', (_, of, schema, hasRoles) => {
+  test.each(['tags', 'note'] as const)(
+    'lost content of %s stays removed if a partial repair comes between its removal and a whole one',
+    story(hasRoles, async (w, field: 'tags' | 'note') => {
+      const roles: Record<string, true | string[]> = { ann: true, bob: true, eve: ['total'] }
+      const serve = (disk = w.disk()) =>
+        w.serve(schema, {
+          disk,
+          authorize: (_: unknown, { credentials }: { credentials?: unknown }) => ({
+            write: roles[credentials as string],
+          }),
+        })
+      const lost = await serve()
+      const lines = [w.at.line(), w.at.line(), w.at.line()] as const
+      const join = (credentials: string, line: Peer) => w.open(schema, { credentials, peers: [line] })
+      const [ann, bob, eve] = [await join('ann', lines[0]), await join('bob', lines[1]), await join('eve', lines[2])]
+      ann.tags.change(tags => tags.add('x'))
+      ann.note.change(note => void note.insert(0, 'axb'))
+      ann.total.change(total => total.increment())
+      await w.pass(2000)
+      for (const line of lines) line.cut()
+      await w.close(lost)
+      const removal =
+        field === 'tags' ? bob.tags.change(tags => tags.delete('x')) : bob.note.change(note => void note.delete(1, 1))
+
+      // The server refuses the repair of a reader. Its disk is too slow for the rejection of the removal.
+      roles.bob = []
+      const slow = w.disk()
+      const crashing = await serve(slow)
+      slow.delayMs = 60_000
+      lines[1].heal()
+      await w.pass(10_000)
+      w.crash(crashing)
+      roles.bob = true
+      const server = await serve()
+      await w.pass(10_000)
+      expect(await w.reached(removal)).toBe('ok')
+
+      lines[2].heal()
+      await w.pass(40_000)
+      expect(server.total.value).toBe(field === 'tags' ? 0 : 1)
+      lines[0].heal()
+      await w.pass(40_000)
+      for (const { tags, note, total } of [server, ann, bob, eve])
+        expect([tags.value.size, note.value, total.value]).toEqual(field === 'tags' ? [0, 'axb', 1] : [1, 'ab', 1])
+    }),
+  )
+
   test.each([
     ['fewer', undefined, ['total', 'note']],
     ['more', ['total', 'note'], undefined],

@@ -89,7 +89,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
-    'text that a tab types after a rejected change stays, although the server has lost that rejection',
+    'the change after a rejected one counts, although the server has lost that rejection',
     story(hasRoles, async w => {
       const serve = (write: boolean) => w.serve(schema, { rules, authorize: () => ({ write: write || [] }) })
       const lost = await serve(true)
@@ -98,9 +98,10 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       const two = await w.open(schema, { name: 'two', peers: [tabs] })
       await w.pass(500)
       line.cut()
-      one.note.change(note => void note.insert(0, '#'))
-      expect(await w.until(() => two.note.value === '#')).toBe(true)
+      two.note.change(note => void note.insert(0, '#'))
+      expect(await w.until(() => one.note.value === '#')).toBe(true)
       tabs.cut('two')
+      two.total.change(total => total.increment())
       two.note.change(note => void note.insert(1, 'a'))
       line.heal()
       await w.pass(10_000)
@@ -111,7 +112,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       const server = await serve(true)
       tabs.heal('two')
       await w.pass(30_000)
-      expect([server, one, two].map(({ note }) => note.value)).toEqual(['a', 'a', 'a'])
+      for (const { note, total } of [server, one, two]) expect([note.value, total.value]).toEqual(['a', 1])
     }),
   )
 

@@ -2,7 +2,7 @@
  * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
  */
 
-import { contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
+import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import { hlcTick, type Stamp } from '../../core/clock/hlc'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { replicaIdParts } from '../../core/clock/replica-id'
@@ -31,8 +31,9 @@ import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { ownerOf } from './context'
 import type { Entry } from './entry'
+import type { Confirmed } from './field-join'
 import { limitError } from './incoming'
-import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import type { Judging } from './settings'
 import { needsLost } from './settle-step'
 
@@ -72,12 +73,26 @@ export function missingCause(
     if (staysWaiting(field.type, field.parts[0], field.parts[1])) return true
     const missing = subtractContexts(missingIn(ledger, field.name), delta.seen)
     if (contextsDisjoint(delta.ahead, missing)) return false
-    const writer = hashWriter(0)
-    field.type.write(writer, field.parts[0])
-    return !contextsDisjoint(subtractContexts(writer.ahead(), ledger.voids), missing)
+    return !contextsDisjoint(subtractContexts(aheadIn(field.type, field.parts[0]), ledger.voids), missing)
   })
   const data = fields.map(({ name }) => name)
   return data.length === 0 ? undefined : { reason: needsLost, data }
+}
+
+/** Returns true if a repair drops a waiting removal, because its dot becomes missing. A later repair would revive that content. */
+export function forgetsRemoval(type: AnyCrdt, before: Version, { replica, ledger }: Confirmed): boolean {
+  return fieldsAcross(type, before.state, replica.state).some(({ name, type: field, parts }) => {
+    const dots = subtractContexts(commonDots(before.ahead, missingIn(ledger, name)), ledger.voids)
+    // A sequence keeps its deletions.
+    return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
+  })
+}
+
+/** Returns the dots of the waiting removals in a state. O(state). */
+function aheadIn(type: AnyCrdt, state: unknown): CausalContext {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.ahead()
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */

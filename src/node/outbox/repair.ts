@@ -35,7 +35,7 @@ import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
 import { haveSameMissing, haveSameVerdicts, withoutHidden } from './agreement'
-import { missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
+import { forgetsRemoval, missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
 import {
   contactOf,
   markDirty,
@@ -137,7 +137,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const isRefused = settings.options.isRelayed
     ? !haveSameMissing(next.ledger, held.ledger)
     : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
-  if (isRefused)
+  if (isRefused || forgetsRemoval(type, held.replica, next))
     [next, refusals] = refuseAll(
       held,
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
