@@ -26,7 +26,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
         w.serve(schema, {
           disk,
           authorize: (_: unknown, { credentials }: { credentials?: unknown }) => ({
-            write: roles[credentials as string],
+            write: roles[credentials as string] ?? [],
           }),
         })
       const lost = await serve()
