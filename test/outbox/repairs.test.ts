@@ -136,6 +136,27 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 
+  test(
+    'the receipt of a saved change turns unknown if the server loses it after its field became hidden',
+    story(hasRoles, async w => {
+      const narrow = () => ({ read: ['total'], write: ['total'] })
+      const [disk, serverDisk] = [w.disk(), w.disk()]
+      const first = await w.serve(schema, { disk: serverDisk })
+      const author = await w.open(schema, { disk, peers: [w.at.line()] })
+      const receipt = author.tags.change(tags => tags.add('x'))
+      expect(await w.reached(receipt, 'all')).toBe('ok')
+      await w.close(first)
+      const lost = await w.serve(schema, { disk: serverDisk, authorize: narrow })
+      await w.pass(10_000)
+      await w.close(lost)
+      const server = await w.serve(schema, { authorize: narrow })
+      await w.pass(10_000)
+      await w.close(author)
+      const reloaded = await w.open(schema, { disk, peers: [w.at.line()] })
+      expect([server.tags.value.size, await w.reached(reloaded.receipt(receipt.operation!))]).toEqual([0, 'unknown'])
+    }),
+  )
+
   test.each(['another tab', 'two servers'])(
     'a lost change to a field that its author may no longer read stays missing after a repair through %s',
     story(hasRoles, async (w, through: string) => {

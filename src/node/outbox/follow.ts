@@ -202,11 +202,8 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   const { ledger, lacks, isEmpty, reasons } = verdict
   const { reset, unverified, doubtful, outbox } = followerOf(context, of)
   keepReasons(context, of, reasons)
-  // Of the other dots, this store knows more than its upstream can tell.
-  const unknown = [outbox.dots, (reset?.old ?? context[of].sync.replica).seen].reduce(
-    subtractContexts,
-    verdict.doubtful,
-  )
+  // An entry shows whether its change wrote to a hidden field.
+  const unknown = subtractContexts(verdict.doubtful, outbox.dots)
   setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })

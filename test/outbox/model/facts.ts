@@ -1,7 +1,7 @@
 // What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
 // it.
 
-import { type Change, type History, keyOf, type Loss, mayRead, mayWrite, otherVerdicts, rolesOf } from './history'
+import { type Change, type History, keyOf, type Loss, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
@@ -195,13 +195,6 @@ export class Facts {
   /** A client with a `read` list restores dots without knowing which hidden fields they wrote, so their receipts may be `unknown`. */
   hasReadLists(): boolean {
     return this.history.grants.some(({ role }) => role.read !== undefined)
-  }
-
-  /** Returns true if the author's ledger may say nothing about a field of the change, because it could not read it. */
-  mayBeHidden(change: Change): boolean {
-    return rolesOf(this.history, change.life.user, change.atMs).some(role =>
-      this.fieldsOf(change).some(field => !mayRead(role, field)),
-    )
   }
 
   /**

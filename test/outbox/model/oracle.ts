@@ -81,9 +81,8 @@ class Oracle {
     const success = answers.findLast(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
     const isConfirmed = success !== undefined && (losses.length === 0 || success.to.isLast)
 
-    const wasSaved = answers.some(({ level, kind, to }) => level === 'all' && kind === 'ok' && !to.isLast)
     const mayBeMissing = facts.mayBeMissing(change) || facts.sharesDisputedField(change)
-    if (mayBeMissing && (!isConfirmed || (wasSaved && facts.mayBeHidden(change))) && !(failure && !success)) {
+    if (mayBeMissing && !isConfirmed && !(failure && !success)) {
       history.count('limit: a lost change that nobody may restore')
       return 'open'
     }
