@@ -140,6 +140,7 @@ class Oracle {
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
     else if (this.editsOutdatedCopy(change)) history.count('rejected edit of a void element')
     else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')
+    else if (this.editsDropped(change)) history.count('rejected edit of dropped content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
     else if (this.followsOverturned(change, failure.atMs)) history.count('rejected edit of overturned content')
@@ -195,6 +196,19 @@ class Oracle {
       effects.some(({ field, removes, touches }) =>
         [...removes, ...touches].some(token => mayBeRefused(history.creators.get(keyOf(field, token)))),
       )
+    )
+  }
+
+  /** The exception "A user who may write nothing sends changes that were made under another replica name", for edits of their content. */
+  private editsDropped({ effects, life, atMs }: Change): boolean {
+    const { facts, history } = this
+    const mayBeDropped = (creator: Change | undefined): boolean =>
+      creator?.life.user === life.user &&
+      creator.life !== life &&
+      facts.mayBeDropped(creator) &&
+      !creator.answers.some(answer => answer.atMs < atMs)
+    return effects.some(({ field, removes, touches }) =>
+      [...removes, ...touches].some(token => mayBeDropped(history.creators.get(keyOf(field, token)))),
     )
   }
 
