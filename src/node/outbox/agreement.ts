@@ -90,7 +90,7 @@ const withMissingDots = ({ seen, ledger }: Version): Version => ({
 })
 
 /** Returns true if the same common dots are missing from two versions, in each field outside `lacks`. */
-export function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
+function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
   const differing = listedFields(a.ledger, b.ledger, lacks)
     .map(field => [missingIn(a.ledger, field), missingIn(b.ledger, field)] as const)
     .filter(([ours, theirs]) => !sameContexts(ours, theirs))
@@ -99,10 +99,15 @@ export function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
   return differing.every(([ours, theirs]) => sameWithin(common, ours, theirs))
 }
 
-/** Returns the ledger of a version that merges another one with which it agrees. */
-export function joinLedgers({ seen, ledger }: Version, other: Ledger): Ledger {
+/**
+ * Returns the ledger of a version that merges another one with which it agrees.
+ *
+ * @param theirs The dots of the other version. A ledger arrives before its dots, so it may call some missing that the other has whole.
+ */
+export function joinLedgers({ seen, ledger }: Version, other: Ledger, theirs: CausalContext = emptyContext()): Ledger {
+  const news = subtractContexts(theirs, seen)
   return ledgerOf(joinContexts(ledger.voids, other.voids), [...ledger.missing.keys(), ...other.missing.keys()], field =>
-    joinContexts(missingIn(ledger, field), subtractContexts(missingIn(other, field), seen)),
+    joinContexts(subtractContexts(missingIn(ledger, field), news), subtractContexts(missingIn(other, field), seen)),
   )
 }
 

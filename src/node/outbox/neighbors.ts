@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { haveSameHistory, joinLedgers, missSameDots, withoutHidden } from './agreement'
+import { canCombine, haveSameHistory, joinLedgers, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
@@ -237,7 +237,7 @@ function mergeRepair(context: StepContext, settings: OutboxSettings, from: strin
   const isOpen = followerOf(context, of).reset === undefined
   const theirs = { seen: delta.seen, ledger }
   if (!isOpen || !haveSameHistory(theirs, ours)) return
-  if (!sameFields(lacks, ours.lacks) || !missSameDots(theirs, ours, lacks)) {
+  if (!sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks)) {
     settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
     return
   }
