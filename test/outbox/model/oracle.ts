@@ -29,11 +29,25 @@ class Oracle {
     const { changes } = this.history
     for (const change of changes) this.fates.set(change, this.fateOf(change))
     for (const change of changes) this.checkRejection(change)
-    for (const [field, counts] of this.end) {
+    for (const [field, shown] of this.end) {
+      const counts = this.withoutCarries(field, shown)
       const written = changes.flatMap(({ effects }) => effects.flatMap(each => (each.field === field ? each.adds : [])))
       for (const token of new Set([...counts.keys(), ...written])) this.checkToken(field, token, counts.get(token) ?? 0)
       if (this.facts.traitsOf(field).isOrdered) this.checkOrder(field, [...counts.keys()])
     }
+  }
+
+  /** Each undo of a concurrent reset adds its amount again. A digit holds only two, so three read as -2 and a carry into the next. */
+  private withoutCarries(field: string, shown: Counts): Counts {
+    const counts = new Map(shown)
+    for (const [token, count] of shown) {
+      if (!isDigit(token) || count >= 0 || this.mayCount(field, token, count)) continue
+      const restorers = this.addersOf(field, token).filter(change => change.reverts && this.isPossible(change))
+      if (new Set(restorers.map(({ life }) => life)).size < count + 5) continue
+      const next = token.replace(/\d+/, digit => String(Number(digit) + 1))
+      counts.set(token, count + 5).set(next, (counts.get(next) ?? 0) + 1)
+    }
+    return counts
   }
 
   /**
