@@ -2,6 +2,7 @@
 
 import {
   addWinsSet,
+  enableWinsFlag,
   eventual,
   list,
   lwwMap,
@@ -328,3 +329,50 @@ describe('the first edit in a row of a plain map whose creation is rejected', ()
     }),
   )
 })
+
+const enable = (flag: AnyEdit) => flag.enable()
+
+test.each<[name: string, type: unknown, kept: unknown, ...edits: ((edit: AnyEdit) => unknown)[]]>([
+  ['a flag', enableWinsFlag(), true, enable, enable, enable],
+  ['a register', lwwRegister(''), 'b', edit => edit.set('a'), edit => edit.set('b'), edit => edit.set('c')],
+  [
+    'a text',
+    text(),
+    'b',
+    edit => edit.insert(0, 'a'),
+    edit => edit.insert(1, 'b'),
+    edit => [edit.delete(1, 1), edit.insert(1, 'c')],
+  ],
+  [
+    'a counter',
+    resettableCounter(),
+    // The undo has seen its own amount reset, and so subtracts nothing.
+    11,
+    edit => edit.increment(1),
+    edit => edit.increment(10),
+    edit => [edit.reset(), edit.increment(100)],
+  ],
+])(
+  'the undo of a new key leaves the edit of another tab, which a rejected change had replaced: %s',
+  (_, type, kept, create, allowed, rejected) =>
+    story(true, async w => {
+      const schema = { forbidden: eventual(pnCounter()), field: eventual(orMap(type as never)) }
+      const server = await w.serve(schema, { rules: rulesOf(schema, { forbidden: () => 'No' }) })
+      const [line, tabs] = [w.at.line(), w.channel()]
+      const [one, two] = [await w.open(schema, { peers: [tabs, line] }), await w.open(schema, { peers: [tabs] })]
+      const history = undoOf(one, ['field'])
+      one.field.change(map => void create(map.at('key')))
+      await w.pass(1000)
+      line.cut()
+      two.field.change(map => void allowed(map.at('key')))
+      two.transaction('eventual', ({ forbidden, field }) => {
+        forbidden.increment()
+        rejected(field.at('key'))
+      })
+      await w.pass(1000)
+      history.undo()
+      line.heal()
+      await w.pass(20_000)
+      for (const { field } of [server, one, two]) expect([...field.value]).toEqual([['key', kept]])
+    })(),
+)

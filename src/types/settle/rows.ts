@@ -39,7 +39,10 @@ export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change:
 
 /** Adds to the rebased form of a delta that clears `was` the removal of what has returned in `now`. */
 export function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
-  return joinDeltas(type, rebased, clearsAll(type, delta, was) ? type.clear(now) : clearReturned(type, was, now))
+  if (clearsAll(type, delta, was)) return joinDeltas(type, rebased, type.clear(now))
+  // The undo of a creation removes only that. Unlike a deletion, it leaves what the rejected changes wrote.
+  const left = [delta, type.clear(now)].reduce((row, each) => joinDeltas(type, row, each), was)
+  return hasContent(type, left) ? rebased : joinDeltas(type, rebased, clearReturned(type, was, now))
 }
 
 function marksIn(row: Row): readonly Mark[] {
