@@ -41,8 +41,8 @@ export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change:
 export function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
   if (clearsAll(type, delta, was)) return joinDeltas(type, rebased, type.clear(now))
   // The undo of a creation removes only that. Unlike a deletion, it leaves what the rejected changes wrote.
-  const left = [delta, type.clear(now)].reduce((row, each) => joinDeltas(type, row, each), was)
-  return hasContent(type, left) ? rebased : joinDeltas(type, rebased, clearReturned(type, was, now))
+  const left = joinDeltas(type, joinDeltas(type, was, delta), type.clear(now) as Row)
+  return hasContent(type, left) ? rebased : joinDeltas(type, rebased, clearReturned(type, was, now) as Row)
 }
 
 function marksIn(row: Row): readonly Mark[] {
