@@ -203,7 +203,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   const { reset, unverified, doubtful, outbox } = followerOf(context, of)
   keepReasons(context, of, reasons)
   // An entry shows whether its change wrote to a hidden field.
-  const unknown = subtractContexts(verdict.doubtful, outbox.dots)
+  const unknown = subtractContexts(verdict.doubtful, joinContexts(outbox.dots, doubtful))
   setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
