@@ -1,14 +1,14 @@
 // A ledger arrives before its dots, so it can list missing dots that its version has not seen.
 
 import { expect, test } from 'vitest'
-import { emptyContext, rangeContext } from '../../src/core/clock/causal-context'
+import { rangeContext } from '../../src/core/clock/causal-context'
 import { replicaId } from '../../src/core/clock/replica-id'
 import { noFields } from '../../src/node/field-set'
-import { agree, canCombine, joinLedgers } from '../../src/node/outbox/agreement'
+import { agree, announced, canCombine, joinLedgers } from '../../src/node/outbox/agreement'
 import { emptyLedger, missingIn } from '../../src/node/outbox/ledger'
 
 const dots = (from: number, to: number) => rangeContext(replicaId('ann', 1), from, to)
-const early = { seen: emptyContext(), ledger: { ...emptyLedger, missing: new Map([['tags', dots(1, 3)]]) } }
+const early = announced({ ...emptyLedger, missing: new Map([['tags', dots(1, 3)]]) })
 const whole = { seen: dots(1, 2), ledger: emptyLedger }
 
 test('such a version agrees with one that has those dots whole, but their ledgers do not combine', () => {
@@ -16,6 +16,6 @@ test('such a version agrees with one that has those dots whole, but their ledger
 })
 
 test('their join has those dots whole, in either order', () => {
-  expect(missingIn(joinLedgers(early, whole.ledger, whole.seen), 'tags')).toEqual(dots(3, 3))
-  expect(missingIn(joinLedgers(whole, early.ledger, early.seen), 'tags')).toEqual(dots(3, 3))
+  expect(missingIn(joinLedgers(early, whole), 'tags')).toEqual(dots(3, 3))
+  expect(missingIn(joinLedgers(whole, early), 'tags')).toEqual(dots(3, 3))
 })

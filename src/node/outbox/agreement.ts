@@ -18,6 +18,9 @@ import { markersFor, namesAny } from './rewrites'
 
 type Version = Pick<Claim, 'seen' | 'ledger'>
 
+/** Returns the version of a peer whose ledger has arrived, but none of its dots. */
+export const announced = (ledger: Ledger): Version => ({ seen: emptyContext(), ledger })
+
 const sameWithin = (dots: CausalContext, a: CausalContext, b: CausalContext): boolean =>
   sameContexts(commonDots(a, dots), commonDots(b, dots))
 
@@ -100,11 +103,10 @@ function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
 }
 
 /**
- * Returns the ledger of a version that merges another one with which it agrees.
- *
- * @param theirs The dots of the other version. A ledger arrives before its dots, so it may call some missing that the other has whole.
+ * Returns the ledger of the merge of two versions that agree. A ledger arrives before its dots, so it may list some as missing
+ * that the other version has whole.
  */
-export function joinLedgers({ seen, ledger }: Version, other: Ledger, theirs: CausalContext = emptyContext()): Ledger {
+export function joinLedgers({ seen, ledger }: Version, { seen: theirs, ledger: other }: Version): Ledger {
   const news = subtractContexts(theirs, seen)
   return ledgerOf(joinContexts(ledger.voids, other.voids), [...ledger.missing.keys(), ...other.missing.keys()], field =>
     joinContexts(subtractContexts(missingIn(ledger, field), news), subtractContexts(missingIn(other, field), seen)),

@@ -45,7 +45,7 @@ export function compareTakenOver(
   // Of two that disagree, the one stays that has changes which only a repair could return.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
-  const ledger = canMerge ? joinLedgers(stored, memory.ledger, memory.seen) : winner.ledger
+  const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger
   setClass(context, of, { ledger })
   // If the stored ledger stays, a void that this store has reported arrives again.
   setFollower(context, of, { reported: theirs.reported })

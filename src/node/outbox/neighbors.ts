@@ -249,6 +249,6 @@ function mergeRepair(context: StepContext, settings: OutboxSettings, from: strin
   )
     return
   refuseForged(type, before, after, delta)
-  adoptLedger(context, settings, of, joinLedgers(ours, ledger))
+  adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)
 }

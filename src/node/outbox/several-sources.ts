@@ -12,7 +12,7 @@ import type { StepContext } from '../part'
 import { setLacks } from '../replicated/lacks'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
-import { canCombine, hasOtherForm, haveSameMissing, joinLedgers, ledgerWithin } from './agreement'
+import { announced, canCombine, hasOtherForm, haveSameMissing, joinLedgers, ledgerWithin } from './agreement'
 import { contactOf, setContact } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
 import { hasDots, type Ledger } from './ledger'
@@ -91,7 +91,7 @@ function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, f
   for (const of of classes) {
     const { seen, ledger: ours } = claimOf(context, settings[of])
     const theirs = verdicts[of].ledger
-    const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, theirs)
+    const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, announced(theirs))
     const isSame = sameContexts(ledger.voids, theirs.voids) && haveSameMissing(ledger, theirs)
     if (!isSame) verdicts[of] = { ...verdicts[of], ledger }
   }
@@ -118,7 +118,7 @@ export function openMutual(
   }
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
-    canCombine({ ...verdicts[of], seen: emptyContext() }, claimOf(context, settings[of]), verdicts[of].lacks)
+    canCombine(announced(verdicts[of].ledger), claimOf(context, settings[of]), verdicts[of].lacks)
   if (!classes.every(stillFits)) {
     endLink(context, settings, from)
     return
@@ -132,7 +132,7 @@ export function openMutual(
 
 function addLedger(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, theirs: Ledger): void {
   const ours = claimOf(context, settings[of])
-  const ledger = joinLedgers(ours, theirs)
+  const ledger = joinLedgers(ours, announced(theirs))
   const lacksMore = !haveSameMissing(ledger, ours.ledger)
   for (const [name, { source, isSink }] of context.outbox.contacts) {
     // Only an answer carries missing dots, so those who follow this store must ask again.
