@@ -11,7 +11,7 @@ import {
   subtractRuns,
 } from '../core/clock/causal-context'
 import { countReplicas, mapDifferentReplicas } from '../core/clock/replica-map'
-import { hashWriter } from '../core/codec/hash-writer'
+import { aheadIn } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'
@@ -27,9 +27,7 @@ export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T
   const gap = { claimed, resend, seenByNewer: newer.seen, seenByOlder: older.seen }
   const state = type.since(newer.state, older.state, gap) as State<T>
   const chains = marksWithin(newer.chains, older.chains, claimed)
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return makeDelta<T>(false, claimed, writer.ahead(), chains, latestStamp(chains), state)
+  return makeDelta<T>(false, claimed, aheadIn(type, state), chains, latestStamp(chains), state)
 }
 
 /** The result of `changesSince`: only the missing changes (`kind: 'delta'`) or a full snapshot (`kind: 'state'`). */

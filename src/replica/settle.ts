@@ -9,7 +9,7 @@ import { type CausalContext, emptyContext, highestOf, subtractContexts } from '.
 import { authoredDots, initialPrefix, isInitialWriter } from '../core/clock/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
 import { countReplicas, firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { hashWriter } from '../core/codec/hash-writer'
+import { aheadIn } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { blankOf } from '../types/settle/blank'
 import { rebasing } from '../types/settle/rebase'
@@ -153,9 +153,7 @@ export function restampDelta<T extends AnyCrdt>(
 }
 
 function withState<T extends AnyCrdt>(type: T, { names, seen, chains, stamp }: Delta<T>, state: unknown): Delta<T> {
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return makeDelta<T>(names, seen, subtractContexts(writer.ahead(), seen), chains, stamp, state as State<T>)
+  return makeDelta<T>(names, seen, subtractContexts(aheadIn(type, state), seen), chains, stamp, state as State<T>)
 }
 
 /** Returns the writer of one change. */

@@ -19,7 +19,7 @@ import {
 } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { hashWriter } from '../core/codec/hash-writer'
+import { aheadIn, hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, type Mark, marksWithin } from './chain'
 import { type Delta, emptyDelta, makeDelta } from './replica'
@@ -44,9 +44,7 @@ export function storedChanges<T extends AnyCrdt>(
   if (verified !== undefined || contextLeq(version.seen, dots)) return verified
   const state = contentOf(type, version, dots)
   const chains = marksWithin(version.chains, version.chains, dots)
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return makeDelta<T>(false, dots, writer.ahead(), chains, latestStamp(chains), state)
+  return makeDelta<T>(false, dots, aheadIn(type, state), chains, latestStamp(chains), state)
 }
 
 /**

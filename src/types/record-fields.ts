@@ -5,7 +5,7 @@
 import { InvariantError } from '../core/base/error'
 import { emptyContext } from '../core/clock/causal-context'
 import { type Dot, dotText } from '../core/clock/dot'
-import { hashWriter } from '../core/codec/hash-writer'
+import { aheadIn } from '../core/codec/hash-writer'
 import { type CarriedField, carriedIn, compareFields, type FieldState, withCarried } from './carried'
 import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
 import { type ProductState, partScope } from './product'
@@ -86,9 +86,7 @@ export function newRestored(): Restored {
 /** Returns what is left of a state after a replica that has seen all of it clears it. */
 function clearedOf(type: AnyCrdt, state: unknown): unknown {
   const removal: unknown = type.clear(state)
-  const writer = hashWriter(0)
-  type.write(writer, removal)
-  return type.join(state, removal, writer.ahead(), emptyContext(), null) as unknown
+  return type.join(state, removal, aheadIn(type, removal), emptyContext(), null) as unknown
 }
 
 /** Returns true if a causal part shows something. The kind of a record does not tell: it depends on which fields are declared. */

@@ -4,7 +4,7 @@
  * It takes the same calls as the other writers, so equal states give equal hashes on every platform.
  */
 import { withPrototype } from '../base/prototype'
-import { type CollectedDots, collectDot, contextOfDots } from '../clock/causal-context'
+import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clock/causal-context'
 import { mix } from '../collections/key'
 import { type Ahead, goneStamp, type Writer } from './format'
 
@@ -26,6 +26,13 @@ interface Lanes {
 /** Makes a writer that starts from an earlier hash. */
 export function hashWriter(start: number): HashWriter {
   return new LanesRecord(start | 0, (start / 0x100000000) | 0) as unknown as HashWriter
+}
+
+/** Returns the dots of the waiting removals in a state. O(state). */
+export function aheadIn<S>(type: { write(writer: Writer, state: S): void }, state: S): CausalContext {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.ahead()
 }
 
 const methods: HashWriter & ThisType<HashWriter & Lanes> = {

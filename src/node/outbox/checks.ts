@@ -2,12 +2,12 @@
  * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
  */
 
-import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import { hlcTick, type Stamp } from '../../core/clock/hlc'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { replicaIdParts } from '../../core/clock/replica-id'
 import { getOf, mapReplicas } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
+import { aheadIn } from '../../core/codec/hash-writer'
 import { latestStamp, type Mark, replacementStamp } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta, type Replica } from '../../replica/replica'
@@ -86,13 +86,6 @@ export function forgetsRemoval(type: AnyCrdt, before: Version, { replica, ledger
     // A sequence keeps its deletions.
     return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
   })
-}
-
-/** Returns the dots of the waiting removals in a state. O(state). */
-function aheadIn(type: AnyCrdt, state: unknown): CausalContext {
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return writer.ahead()
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
