@@ -1,6 +1,7 @@
 // A server that lost data gets it back from its clients, exactly once.
 
 import { undoOf } from 'meldkit/edit'
+import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { type Story, story, variants } from './stories'
 import type { Peer } from './world/network'
@@ -18,53 +19,6 @@ async function visit(w: Story, schema: (typeof variants)[number][2]): Promise<vo
 }
 
 describe.each(variants)('%s', (_, of, schema, hasRoles) => {
-  test.each(['tags', 'note'] as const)(
-    'lost content of %s stays removed if a partial repair comes between its removal and a whole one',
-    story(hasRoles, async (w, field: 'tags' | 'note') => {
-      const roles: Record<string, true | string[]> = { ann: true, bob: true, eve: ['total'] }
-      const serve = (disk = w.disk()) =>
-        w.serve(schema, {
-          disk,
-          authorize: (_: unknown, { credentials }: { credentials?: unknown }) => ({
-            write: roles[credentials as string] ?? [],
-          }),
-        })
-      const lost = await serve()
-      const lines = [w.at.line(), w.at.line(), w.at.line()] as const
-      const join = (credentials: string, line: Peer) => w.open(schema, { credentials, peers: [line] })
-      const [ann, bob, eve] = [await join('ann', lines[0]), await join('bob', lines[1]), await join('eve', lines[2])]
-      ann.tags.change(tags => tags.add('x'))
-      ann.note.change(note => void note.insert(0, 'axb'))
-      ann.total.change(total => total.increment())
-      await w.pass(2000)
-      for (const line of lines) line.cut()
-      await w.close(lost)
-      const removal =
-        field === 'tags' ? bob.tags.change(tags => tags.delete('x')) : bob.note.change(note => void note.delete(1, 1))
-
-      // The server refuses the repair of a reader. Its disk is too slow for the rejection of the removal.
-      roles.bob = []
-      const slow = w.disk()
-      const crashing = await serve(slow)
-      slow.delayMs = 60_000
-      lines[1].heal()
-      await w.pass(10_000)
-      w.crash(crashing)
-      roles.bob = true
-      const server = await serve()
-      await w.pass(10_000)
-      expect(await w.reached(removal)).toBe('ok')
-
-      lines[2].heal()
-      await w.pass(40_000)
-      expect(server.total.value).toBe(field === 'tags' ? 0 : 1)
-      lines[0].heal()
-      await w.pass(40_000)
-      for (const { tags, note, total } of [server, ann, bob, eve])
-        expect([tags.value.size, note.value, total.value]).toEqual(field === 'tags' ? [0, 'axb', 1] : [1, 'ab', 1])
-    }),
-  )
-
   test.each([
     ['fewer', undefined, ['total', 'note']],
     ['more', ['total', 'note'], undefined],
@@ -105,6 +59,39 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       await w.pass(20_000)
       const visible = [1, after ? 0 : 1, 'a']
       expect([server, bob, offline, again].map(shown)).toEqual([[1, 1, 'a'], [1, 1, 'a'], visible, visible])
+    }),
+  )
+
+  test(
+    'a tab without a server restores a lost change, although it disagrees with its neighbor about another one',
+    story(hasRoles, async w => {
+      const [disk, tabs, toBob] = [w.disk(), w.channel(), w.at.line()]
+      const lost = await w.serve(schema, { disk })
+      const device = w.disk()
+      const start = (name: string, ...peers: Peer[]) =>
+        w.open(schema, { name, peers, ...(name === 'offline' && { disk: device }) })
+      const [before, online] = [await start('offline', tabs), await start('online', tabs, w.at.line())]
+      const bob = await start('bob', toBob)
+      await w.pass(2000)
+      // The change reaches the server, but its author gets no confirmation.
+      disk.delayMs = 50_000
+      bob.tags.change(tags => tags.add('bad'))
+      await w.pass(8)
+      toBob.cut()
+      lost.total.change(total => total.increment())
+      expect(await w.until(() => before.tags.value.has('bad') && before.total.value === 1)).toBe(true)
+      await w.close(online)
+      await w.close(before)
+      w.crash(lost)
+      const server = await w.serve(schema, { rules: rulesOf(schema, { tags: () => 'No tags' }) })
+      toBob.heal()
+      const again = await start('again', tabs, w.at.line())
+      await w.pass(5000)
+      expect(w.rejections).toHaveLength(1)
+      // After a reload, its repair is a whole state, which shows the other verdict.
+      const offline = await start('offline', tabs)
+      await w.pass(20_000)
+      for (const { total, tags } of [server, offline, again, bob]) expect([total.value, ...tags.value]).toEqual([1])
     }),
   )
 

@@ -79,13 +79,15 @@ export function missingCause(
   return data.length === 0 ? undefined : { reason: needsLost, data }
 }
 
-/** Returns true if a repair drops a waiting removal, because its dot becomes missing. A later repair would revive that content. */
-export function forgetsRemoval(type: AnyCrdt, before: Version, { replica, ledger }: Confirmed): boolean {
-  return fieldsAcross(type, before.state, replica.state).some(({ name, type: field, parts }) => {
-    const dots = subtractContexts(commonDots(before.ahead, missingIn(ledger, name)), ledger.voids)
-    // A sequence keeps its deletions.
-    return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
-  })
+/** Returns true if a join has dropped a waiting removal of its inputs, because its dot is missing. A repair would revive that content. */
+export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
+  return inputs.some(({ state, ahead }) =>
+    fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
+      const dots = subtractContexts(commonDots(ahead, missingIn(ledger, name)), ledger.voids)
+      // A sequence keeps its deletions.
+      return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
+    }),
+  )
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */

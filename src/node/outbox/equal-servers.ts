@@ -36,7 +36,7 @@ import {
   haveSameMissing,
   haveSameVerdicts,
 } from './agreement'
-import { problemOf } from './checks'
+import { forgetsRemoval, problemOf } from './checks'
 import { addVoids, contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
 import { releaseVoids } from './decide'
 import { startOver } from './direct-peers'
@@ -153,9 +153,14 @@ function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
 
 /** The result of joining whole states. */
 interface Joined extends Confirmed {
-  /** True for two verdicts. Two forms of an accepted change need no report: either is right. */
-  readonly isDisputed: boolean
+  /** What the join could not keep. Two forms of an accepted change need no report: either is right. */
+  readonly reports: readonly string[]
 }
+
+const twoVerdicts =
+  'decided differently about a change while they could not reach each other. It now counts as rejected, but a part of its effect may remain. Make both servers members to prevent this.'
+const forgottenRemoval =
+  'could not keep a removal, because one of them had lost its content. The removed value may return when a client restores that content.'
 
 function joinedState(
   context: StepContext,
@@ -175,12 +180,13 @@ function joinedState(
     { seen: version.seen, ledger: theirs },
     { seen: ours.replica.seen, ledger: ours.ledger },
   ] as const
-  const isDisputed = !haveSameVerdicts(...versions)
+  const isForgetting = forgetsRemoval(type, { replica, ledger }, ours.replica, version)
+  const reports = [...(haveSameVerdicts(...versions) ? [] : [twoVerdicts]), ...(isForgetting ? [forgottenRemoval] : [])]
   // If one side knows all disputes of the other and more, its marks already stand for its content.
   const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
-  const isNew = !haveSameDecisions(...versions) || (hasConflict && isTie)
+  const isNew = isForgetting || !haveSameDecisions(...versions) || (hasConflict && isTie)
   const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)
-  return { replica, ledger: { ...ledger, voids }, isDisputed }
+  return { replica, ledger: { ...ledger, voids }, reports }
 }
 
 const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(subtractContexts(a.voids, b.voids))
@@ -196,7 +202,7 @@ function adoptState(
   next: Joined,
   from: string,
 ): boolean {
-  const { replica, ledger, isDisputed } = next
+  const { replica, ledger, reports } = next
   const [old, before] = [context[of].sync.replica, context.outbox[of].ledger]
   const isSame = replica.state === old.state && sameContexts(replica.seen, old.seen)
   if (isSame && sameContexts(ledger.voids, before.voids) && haveSameMissing(ledger, before)) return false
@@ -206,9 +212,8 @@ function adoptState(
   setClass(context, of, { ledger, repaired })
   markDirty(context, settings[of], true)
   restartAuthority(context, settings, of, replica)
-  if (!isDisputed) return true
-  const text = `Store: this server and ${from} decided differently about a change while they could not reach each other. It now counts as rejected, but a part of its effect may remain. Make both servers members to prevent this.`
-  context.effects.push({ kind: 'error', text })
+  for (const report of reports)
+    context.effects.push({ kind: 'error', text: `Store: this server and ${from} ${report}` })
   return true
 }
 
@@ -240,6 +245,6 @@ function receiveStreamed(
     // The mark makes this server publish its state, in which the others find the dispute.
     const { ledger: own } = context.outbox[of]
     const marked = { ...own, voids: joinContexts(own.voids, newDispute(context)) }
-    adoptState(context, settings, of, { replica: context[of].sync.replica, ledger: marked, isDisputed: false }, other)
+    adoptState(context, settings, of, { replica: context[of].sync.replica, ledger: marked, reports: [] }, other)
   }
 }

@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { canCombine, haveSameHistory, joinLedgers, withoutHidden } from './agreement'
+import { canCombine, haveSameHistory, joinLedgers, removesMissing, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
@@ -46,6 +46,7 @@ import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
 import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Link } from './state'
+import { postInOrder } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
@@ -219,36 +220,42 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
   }
 }
 
-/** Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority. */
+/**
+ * Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority.
+ * A state that it cannot merge may still have the only copy of lost changes, so that goes to the upstream as it is.
+ */
 export function passRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): void {
   const { of } = repair
-  const [{ seen }, { unverified }] = [confirmedOf(context, of), followerOf(context, of)]
-  mergeRepair(context, settings, from, repair)
-  // The neighbor's ledger vouches for the other new dots.
-  const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
-  setFollower(context, of, { unverified: joinContexts(unverified, imported) })
+  const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
+  const { upstream } = context.outbox
+  if (reset !== undefined) return
+  if (mergeRepair(context, settings, from, repair)) {
+    // The neighbor's ledger vouches for the other new dots.
+    const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
+    setFollower(context, of, { unverified: joinContexts(unverified, imported) })
+  } else if (upstream !== undefined && canAnswer(context, from)) postInOrder(context, settings, upstream, repair)
 }
 
-function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): void {
+/** Returns false if only the authority can join the two states. */
+function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): boolean {
   const { of, ledger, lacks } = repair
   const { type } = settings[of]
   const ours = claimOf(context, settings[of])
   const delta = decode(type, repair.bytes, limitsFor(context, settings, from, of))
-  const isOpen = followerOf(context, of).reset === undefined
   const theirs = { seen: delta.seen, ledger }
-  if (!isOpen || !haveSameHistory(theirs, ours)) return
-  if (!sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks)) {
-    settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
-    return
-  }
+  if (!haveSameHistory(theirs, ours)) return false
   const before = confirmedOf(context, of)
+  const mayForget = removesMissing(before, ledger) || removesMissing(delta, ours.ledger)
+  if (mayForget || !sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks))
+    return settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
   const after = merge(type, before, delta)
   if (
     after === before ||
     sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
   )
-    return
+    return true
   refuseForged(type, before, after, delta)
   adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)
+  return true
 }

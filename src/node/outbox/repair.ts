@@ -64,6 +64,7 @@ import { markedDots, markersFor, markersOf } from './rewrites'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
+import { needsLost } from './settle-step'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
@@ -137,7 +138,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const isRefused = settings.options.isRelayed
     ? !haveSameMissing(next.ledger, held.ledger)
     : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
-  if (isRefused || forgetsRemoval(type, held.replica, next))
+  if (isRefused || forgetsRemoval(type, next, held.replica))
     [next, refusals] = refuseAll(
       held,
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
@@ -301,19 +302,20 @@ function withAllowedGains(
       type.bottom as unknown,
     )
     const part = { ...offer.delta, state }
-    return { next, problem: problemOf(judging, held.replica, next.replica, part, false) }
+    const problem = problemOf(judging, held.replica, next.replica, part, false)
+    return { next, reason: problem?.reason ?? (forgetsRemoval(type, next, part) ? needsLost : undefined) }
   }
   // A disputed field may seem to gain nothing, because the void change has removed the lost content.
   const refusals: Reason[] = [...new Set(disputed)]
     .filter(name => hasNewDots(held, offer, name))
     .map(name => ({ dots: emptyContext(), reason: otherVerdicts, data: [name] }))
   const whole = refusals.length > 0 ? undefined : check(gains)
-  if (whole && whole.problem === undefined) return [whole.next, []]
+  if (whole && whole.reason === undefined) return [whole.next, []]
   const allowed: Gain[] = []
   for (const gain of gains.filter(({ name }) => !disputed.includes(name))) {
-    const { problem } = check([...allowed, gain])
-    if (problem === undefined) allowed.push(gain)
-    else refusals.push({ dots: emptyContext(), reason: problem.reason, data: [gain.name] })
+    const { reason } = check([...allowed, gain])
+    if (reason === undefined) allowed.push(gain)
+    else refusals.push({ dots: emptyContext(), reason, data: [gain.name] })
   }
   const { next } = check(allowed)
   return [hasTooManyWriters(judging, held, next) ? held : next, refusals]
@@ -321,9 +323,9 @@ function withAllowedGains(
 
 /**
  * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then offers the result
- * to its server.
+ * to its server. Returns false if the join would forget a removal.
  */
-export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): void {
+export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): boolean {
   const { context, settings, of } = judging
   const { type } = settings[of]
   const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
@@ -331,10 +333,12 @@ export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): v
   const offer = { delta, ledger, lacks: unite(lacks, hidden) }
   const joined = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
   const next = { ...joined, ledger: withoutHidden(joined.ledger, hidden) }
-  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return
+  if (forgetsRemoval(type, next, held.replica, delta)) return false
+  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return true
   refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
   // The delta may have content in fields that this store lacks.
   adopt(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)
+  return true
 }
 
 /** Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not allowed. */

@@ -85,7 +85,7 @@ export interface Deciding {
   receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
   receiveSubmit(judging: Judging, submit: Submit): void
   receiveRepair(judging: Judging, repair: Repair): void
-  takeFields(judging: Judging, offer: Offer): void
+  takeFields(judging: Judging, offer: Offer): boolean
   checkAtEdge(judging: Judging, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
   readonly resumeRepairs: Step<[]>

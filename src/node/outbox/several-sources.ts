@@ -12,7 +12,15 @@ import type { StepContext } from '../part'
 import { setLacks } from '../replicated/lacks'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
-import { announced, canCombine, hasOtherForm, haveSameMissing, joinLedgers, ledgerWithin } from './agreement'
+import {
+  announced,
+  canCombine,
+  hasOtherForm,
+  haveSameMissing,
+  joinLedgers,
+  ledgerWithin,
+  removesMissing,
+} from './agreement'
 import { contactOf, setContact } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
 import { hasDots, type Ledger } from './ledger'
@@ -116,6 +124,8 @@ export function openMutual(
     endLinks(context, settings)
     return
   }
+  // The source cannot see this, so asking again would not help.
+  if (classes.some(of => removesMissing(context[of].sync.replica, verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
     canCombine(announced(verdicts[of].ledger), claimOf(context, settings[of]), verdicts[of].lacks)
