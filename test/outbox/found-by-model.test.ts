@@ -675,34 +675,6 @@ test.each([300, 700, 1100, 1500, 2500])(
   }),
 )
 
-test(
-  'a removal is rejected if a rejected write had replaced a lost one, which a repair would revive',
-  story(true, async w => {
-    let write: true | string[] = true
-    const authorize = (_: unknown, { name }: { name: string }) => ({ write: name === 'ann' ? write : true })
-    const [disk, annsLine, bobsLine] = [w.disk(), w.at.line(), w.at.line()]
-    const crashing = await w.serve(schema, { disk, authorize })
-    const ann = await w.open(schema, { replica: 'ann', peers: [annsLine] })
-    await w.open(schema, { peers: [bobsLine] })
-    await w.pass(1000)
-    disk.delayMs = 5000
-    crashing.tags.change(tags => tags.add('lost'))
-    await w.pass(100)
-    for (const line of [annsLine, bobsLine]) line.cut()
-    w.crash(crashing)
-    ann.tags.change(tags => tags.add('lost'))
-    const removal = ann.tags.change(tags => tags.delete('lost'))
-    disk.delayMs = 2
-    write = ['total']
-    const server = await w.serve(schema, { disk, authorize })
-    annsLine.heal()
-    expect(await w.reached(removal)).toBe('failed')
-    bobsLine.heal()
-    await w.pass(5000)
-    expect([[...server.tags.value], [...ann.tags.value]]).toEqual([['lost'], ['lost']])
-  }),
-)
-
 describe('a change that the server accepts and loses, and then rejects when a copy of the storage sends it', () => {
   /** The copy has the first `copied` changes. Returns the server's values, and the outcome of the last change. */
   async function disputed(w: Story, copied: number, edits: readonly ((all: AnyEdit) => unknown)[]) {

@@ -1,7 +1,9 @@
-// A server has accepted the removal of content that it had lost. No repair may forget that removal without a report.
+// A client removes content that its server has lost. No repair may undo that removal without a report.
 
+import { addWinsSet, eventual, lwwRegister, mvRegister, removeWinsSet } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { type Story, story, variants } from './stories'
+import { type AnyEdit, type Story, story, variants } from './stories'
 import type { Peer } from './world/network'
 import type { OpenOptions } from './world/world'
 
@@ -130,3 +132,45 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 })
+
+const add = (set: AnyEdit) => set.add('x')
+const remove = (set: AnyEdit) => set.delete('x')
+const writes = ['lost', 'rejected', 'last'].map(value => (register: AnyEdit) => register.set(value))
+
+test.each([
+  ['the removal of an element', addWinsSet(), [add, add, remove], 'failed', ['x']],
+  ['adding it again', addWinsSet(), [add, remove, add], 'ok', ['x']],
+  ['adding what a lost removal would hide', removeWinsSet(), [remove, add, add], 'failed', []],
+  ['a write beside which the lost one would show', mvRegister(), writes, 'failed', ['lost']],
+  ['a write that wins by its stamp', lwwRegister(''), writes, 'ok', 'last'],
+])(
+  'after a rejected change has replaced a lost value, %s keeps its effect or is rejected',
+  story(
+    true,
+    async (w, _: string, type: AnyEdit, [lost, rejected, last]: AnyEdit[], outcome: string, value: unknown) => {
+      const schema = { field: eventual(type) }
+      const [disk, toAnn, toBob] = [w.disk(), w.at.line(), w.at.line()]
+      const crashing: AnyEdit = await w.serve(schema, { disk })
+      const ann: AnyEdit = await w.open(schema, { replica: 'ann', peers: [toAnn] })
+      await w.open(schema, { peers: [toBob] })
+      await w.pass(1000)
+      disk.delayMs = 5000
+      crashing.field.change(lost)
+      await w.pass(100)
+      for (const line of [toAnn, toBob]) line.cut()
+      w.crash(crashing)
+      ann.field.change(rejected)
+      const receipt = ann.field.change(last)
+      disk.delayMs = 2
+      // The rule refuses only Ann's repair, which causes a warning.
+      const rules = rulesOf(schema, { field: () => w.warnings.length > 0 || 'Not now' })
+      const server: AnyEdit = await w.serve(schema, { disk, rules })
+      toAnn.heal()
+      expect(await w.reached(receipt)).toBe(outcome)
+      toBob.heal()
+      await w.pass(5000)
+      for (const { field } of [server, ann])
+        expect(typeof value === 'string' ? field.value : [...field.value]).toEqual(value)
+    },
+  ),
+)

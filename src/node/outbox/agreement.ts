@@ -88,7 +88,7 @@ export function canCombine(a: Version, b: Version, lacks: FieldSet): boolean {
 }
 
 /** Returns true if a state has a waiting removal of a dot that a ledger lists as missing. A plain merge would drop that removal. */
-export const removesMissing = (state: { readonly ahead: CausalContext }, ledger: Ledger): boolean =>
+export const waitsForMissing = (state: { readonly ahead: CausalContext }, ledger: Ledger): boolean =>
   !contextsDisjoint(state.ahead, missingAnywhere(ledger))
 
 const withMissingDots = ({ seen, ledger }: Version): Version => ({

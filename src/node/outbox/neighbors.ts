@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
-import { canCombine, haveSameHistory, joinLedgers, removesMissing, withoutHidden } from './agreement'
+import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
   addIrreversible,
@@ -245,7 +245,7 @@ function mergeRepair(context: StepContext, settings: OutboxSettings, from: strin
   const theirs = { seen: delta.seen, ledger }
   if (!haveSameHistory(theirs, ours)) return false
   const before = confirmedOf(context, of)
-  const mayForget = removesMissing(before, ledger) || removesMissing(delta, ours.ledger)
+  const mayForget = waitsForMissing(before, ledger) || waitsForMissing(delta, ours.ledger)
   if (mayForget || !sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks))
     return settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
   const after = merge(type, before, delta)

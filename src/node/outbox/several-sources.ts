@@ -19,7 +19,7 @@ import {
   haveSameMissing,
   joinLedgers,
   ledgerWithin,
-  removesMissing,
+  waitsForMissing,
 } from './agreement'
 import { contactOf, setContact } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
@@ -125,7 +125,7 @@ export function openMutual(
     return
   }
   // The source cannot see this, so asking again would not help.
-  if (classes.some(of => removesMissing(context[of].sync.replica, verdicts[of].ledger))) return
+  if (classes.some(of => waitsForMissing(context[of].sync.replica, verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
     canCombine(announced(verdicts[of].ledger), claimOf(context, settings[of]), verdicts[of].lacks)

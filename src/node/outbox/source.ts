@@ -20,7 +20,7 @@ import { tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
-import { agree, canCombine, hasLostRewrite, listedFields, removesMissing, withoutHidden } from './agreement'
+import { agree, canCombine, hasLostRewrite, listedFields, waitsForMissing, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { claimOf } from './follow'
 import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
@@ -145,7 +145,7 @@ function verdictOn(
   // A follower with several sources keeps its ledger, which may name dots that it has not received yet.
   const fitsLedger =
     !isMutual ||
-    (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !removesMissing(context[of].sync.replica, theirs.ledger))
+    (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !waitsForMissing(context[of].sync.replica, theirs.ledger))
   if (fits && fitsLedger && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
     const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))

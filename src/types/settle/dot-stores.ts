@@ -59,8 +59,8 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
 }
 
 /**
- * Returns true if a delta only removes from a store in which rejected changes had replaced a `missing` entry. A rebase cannot pass
- * the removal on to that entry, so a repair would revive it.
+ * Returns true if a delta changes a store in which rejected changes had replaced a `missing` entry. A rebase cannot pass the
+ * removal on to that entry, so a repair would revive it. That is harmless beside a write that hides it.
  */
 export function removesMissing(
   type: AnyCrdt,
@@ -71,10 +71,13 @@ export function removesMissing(
   if (rejected === type.bottom || delta === type.bottom) return false
   if (isDotStore(type)) {
     const replaced = without(rejected as Store, now as Store).filter(entry => !isLive(entry))
-    return !(delta as Store).some(isLive) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
+    return !(delta as Store).some(hidesOlder) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
   }
   return somePart(type, delta, [rejected, now], (child, part, others) => removesMissing(child, part, others, missing))
 }
+
+/** Returns true for a write that wins by its stamp, or that has no value with which an older entry could conflict. */
+const hidesOlder = (entry: Store[number]): boolean => isLive(entry) && (entry.stamp > 0 || entry.value === undefined)
 
 /**
  * Returns true if a delta can be rebased past some rejected changes without the rest of the state. That holds for a register, and for
