@@ -123,7 +123,20 @@ export class Facts {
         )
         .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule)),
     )
-    return [...needed, ...repeated, ...losers, ...hidden, ...(change.reverts ?? [])].filter(
+    // An edit keeps a row that was deleted concurrently. The next edit replaces its mark, and an undo would restore that mark.
+    const keepers = (change.reverts ?? []).flatMap(({ effects, number }) =>
+      effects
+        .flatMap(({ field, touches }) =>
+          touches.flatMap(token => {
+            const removers = this.changesThat('removes', field, token).filter(other => other.number < number)
+            return removers.length === 0
+              ? []
+              : this.changesThat('touches', field, token).filter(other => !removers.includes(other))
+          }),
+        )
+        .filter(other => other.number < number && (other.life.user === change.life.user || hasEdge(this.schedule))),
+    )
+    return [...needed, ...repeated, ...losers, ...hidden, ...keepers, ...(change.reverts ?? [])].filter(
       cause => cause.number < change.number,
     )
   }
