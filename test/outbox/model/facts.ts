@@ -155,8 +155,13 @@ export class Facts {
           changes.includes(change) && effects.some(({ adds }) => adds.some(added => shown.get(field)?.get(added))),
       ),
     )
+    // The removal of an item also hides what was written into it.
+    const items = change.effects.flatMap(each =>
+      each.field === field && each.adds.includes(token) ? each.touches : [],
+    )
+    const removers = [token, ...items].flatMap(each => this.changesThat('removes', field, each))
     return (
-      [...this.changesThat('removes', field, token), ...winners].some(({ life }) => life !== change.life) &&
+      [...removers, ...winners].some(({ life }) => life !== change.life) &&
       this.history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
     )
   }
