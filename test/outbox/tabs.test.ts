@@ -89,6 +89,33 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
+    'a tab without a server does not keep showing a lost change that its neighbor dropped while the field was hidden',
+    story(hasRoles, async w => {
+      let read: string[] | undefined
+      const authorize = () => (read ? { read, write: read } : { write: true })
+      const [disk, tabs, line] = [w.disk(), w.channel(), w.at.line()]
+      const crashing = await w.serve(schema, { disk, authorize })
+      const online = await w.open(schema, { name: 'online', peers: [tabs, line] })
+      const offline = await w.open(schema, { name: 'offline', peers: [tabs] })
+      await w.pass(1000)
+      disk.delayMs = 50_000
+      online.tags.change(tags => tags.add('lost'))
+      await w.pass(500)
+      w.crash(crashing)
+      disk.delayMs = 600
+      read = ['total']
+      const server = await w.serve(schema, { disk, authorize })
+      await w.pass(500)
+      read = undefined
+      line.cut()
+      line.heal()
+      await w.pass(60_000)
+      expect([online, offline].map(({ tags }) => [...tags.value])).toEqual(Array(2).fill([...server.tags.value]))
+      expect(offline.status().server.pending).toBe(0)
+    }),
+  )
+
+  test(
     'the change after a rejected one counts, although the server has lost that rejection',
     story(hasRoles, async w => {
       const serve = (write: boolean) => w.serve(schema, { rules, authorize: () => ({ write: write || [] }) })

@@ -205,13 +205,13 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
     source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
   const { ledger } = context.outbox[of]
   const isHidden = (field: string): boolean => hasField(lacksOf(context, settings[of]), field)
-  const hasVoids = hasDots(ledger.voids) || hasDots(outbox.voids)
+  const trustsTaken = ![ledger.voids, outbox.voids, missingAnywhere(ledger)].some(hasDots)
   const entries: Entry[] = []
   let [upTo, skipped] = [pages.length > 0 ? start : from, emptyContext()]
   for (const entry of source) {
     const dots = dotsOf(entry.delta)
-    // After a void, a restart must show the neighbor how each entry was settled.
-    const isReturned = ((link.count > 0 && link.next !== undefined) || !hasVoids) && contextLeq(dots, link.received)
+    // After a void, a restart must show the neighbor how each entry was settled. After a loss, it may lack one that it had taken.
+    const isReturned = ((link.count > 0 && link.next !== undefined) || trustsTaken) && contextLeq(dots, link.received)
     const isPending = !isDecided(type, seen, ledger, entry.delta)
     // Only the authority knows whether it still has a change in a field that this store may no longer read.
     if (isReturned || !(isPending || namesHeld(type, entry.delta.state).some(isHidden)))
