@@ -284,14 +284,16 @@ export class Facts {
       (change.isReportedDropped ? undefined : change.rejection?.atMs)
     const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
-    // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the server has warned, and if it was allowed
-    // until the loss or the server has named a dispute.
+    // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the server has warned of a
+    // loss and named a dispute, or if it was allowed until the loss and the warning names its field.
     const wasAllowed = (untilMs: number): boolean =>
       change.effects.every(({ field, adds }) =>
         adds.every(token => this.changesThat('adds', field, token).length > 1),
       ) &&
-      (this.isAlwaysPermitted(change, change.life.user, untilMs) || this.history.statistics.has(otherVerdicts)) &&
-      this.fieldsOf(change).some(field => this.isReportedIncomplete(field))
+      (this.history.statistics.has(otherVerdicts)
+        ? this.hasWarnedOfLoss()
+        : this.isAlwaysPermitted(change, change.life.user, untilMs) &&
+          this.fieldsOf(change).some(field => this.isReportedIncomplete(field)))
     return this.lossesOf(change).some(
       ({ atMs }) => failedMs !== undefined && atMs <= failedMs && (wasAccepted || wasAllowed(atMs)),
     )
