@@ -200,15 +200,26 @@ class Oracle {
   /** The exception "A client of an edge server reaches the central one directly, and passes on another user's provisional change". */
   private editsRefused({ effects, life, atMs }: Change, failedMs: number): boolean {
     const { facts, history } = this
-    const mayBeRefused = (creator: Change | undefined): boolean =>
-      creator !== undefined &&
-      creator.life.user !== life.user &&
-      !creator.answers.some(answer => answer.level === 'all' && answer.atMs < atMs) &&
-      (!this.isSure(creator) || !facts.isAlwaysPermitted(creator, life.user, failedMs))
+    const mayBeRefused = (other: Change | undefined): boolean =>
+      other !== undefined &&
+      other.life.user !== life.user &&
+      !other.answers.some(answer => answer.level === 'all' && answer.atMs < atMs) &&
+      (!this.isSure(other) || !facts.isAlwaysPermitted(other, life.user, failedMs))
+    // The client drops the later changes of that writer too.
+    const followsRefused = (adder: Change): boolean =>
+      adder.atMs <= atMs &&
+      history.changes.some(
+        other =>
+          other.life === adder.life && other.of === adder.of && other.number < adder.number && mayBeRefused(other),
+      )
     return (
       facts.mayBypassEdge(life.user) &&
       effects.some(({ field, removes, touches }) =>
-        [...removes, ...touches].some(token => mayBeRefused(history.creators.get(keyOf(field, token)))),
+        [...removes, ...touches].some(
+          token =>
+            mayBeRefused(history.creators.get(keyOf(field, token))) ||
+            facts.changesThat('adds', field, token).some(followsRefused),
+        ),
       )
     )
   }
