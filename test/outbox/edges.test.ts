@@ -25,8 +25,31 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
         edit.tags.add('bad')
         edit.total.increment(100)
       })
-    return { server, edge, openEdge, client, uplink, line, forbid }
+    return { server, edge, openEdge, client, uplink, line, forbid, at }
   }
+
+  test(
+    'text next to provisional content survives if its client drops that content at the central server',
+    story(hasRoles, async w => {
+      const { server, edge, client, uplink, forbid, at } = await behindEdge(w)
+      const [toEdge, toServer] = [at.line(), w.at.line()]
+      toServer.cut()
+      const ann = await w.open(schema, { peers: [toEdge, toServer] })
+      forbid()
+      client.note.change(note => note.insert(0, 'b'))
+      expect(await w.until(() => ann.note.value === 'b')).toBe(true)
+      toEdge.cut()
+      const receipts = [ann.note.change(note => note.insert(0, 'a')), ann.note.change(note => note.insert(2, 'c'))]
+      toServer.heal()
+      await w.pass(30_000)
+      uplink.heal()
+      await w.pass(30_000)
+      for (const receipt of receipts) expect(await w.reached(receipt, 'majority')).toBe('ok')
+      // Ann's text was moved to what the server had, so `b` arrives as a concurrent insertion.
+      expect(['bac', 'abc', 'acb']).toContain(server.note.value)
+      expect([edge, client, ann].map(({ note }) => note.value)).toEqual(Array(3).fill(server.note.value))
+    }),
+  )
 
   test(
     'accepted is provisional for a client, majority is final, and the edge waits with its own change',
