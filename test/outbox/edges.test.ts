@@ -29,7 +29,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   }
 
   test(
-    'text next to provisional content survives if its client drops that content at the central server',
+    'text next to provisional content survives if its client drops that content, which warns about the order',
     story(hasRoles, async w => {
       const { server, edge, client, uplink, forbid, at } = await behindEdge(w)
       const [toEdge, toServer] = [at.line(), w.at.line()]
@@ -42,6 +42,8 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       const receipts = [ann.note.change(note => note.insert(0, 'a')), ann.note.change(note => note.insert(2, 'c'))]
       toServer.heal()
       await w.pass(30_000)
+      expect(w.warnings).toEqual([expect.stringMatching(/stay in note\. .* their order can change/)])
+      expect(server.note.value).toBe('ac')
       uplink.heal()
       await w.pass(30_000)
       for (const receipt of receipts) expect(await w.reached(receipt, 'majority')).toBe('ok')

@@ -19,7 +19,7 @@ import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'
 import type { Seed } from '../../replica/seeding'
-import { authorOf, hasTotals, lostSeeds, omitsSeed, rebasesAlone } from '../../replica/settle'
+import { authorOf, hasTotals, lostSeeds, neighborsOf, omitsSeed, rebasesAlone } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn } from '../effects'
 import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../field-set'
@@ -81,6 +81,7 @@ export function settleOutbox(
   // The rejected changes in hidden fields. Their join spares most entries a check against each.
   const hidden: Delta<AnyCrdt>[] = []
   let rejected = emptyDelta(type)
+  const moved: string[] = []
   // A connected authority has decided about a whole submit, and confirms it next.
   const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
@@ -111,6 +112,7 @@ export function settleOutbox(
     if (isOpen.has(entry)) pass = advanced(type, pass, entry, settled)
     if (settled?.isVetoed) addIrreversible(context, of, dots)
     if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
+    if (refused !== undefined && typeof form !== 'string') moved.push(...fieldsWithMoves(type, entry, form))
     if (typeof form !== 'string' || entry.isVoid) continue
     if (!isEmpty(lacks) && namesHeld(type, entry.delta.state).some(name => hasField(lacks, name))) {
       hidden.push(entry.delta)
@@ -122,6 +124,7 @@ export function settleOutbox(
   }
   // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a neighbor.
   if (refused !== undefined) found.push(refused)
+  if (moved.length > 0) warnOfMoves(context, moved)
   keepReasons(context, of, found)
   addIrreversible(context, of, joinContexts(pass.irreversible, subtractContexts(outbox.voids, ledger.voids)))
   setFollower(context, of, {
@@ -140,6 +143,20 @@ export function settleOutbox(
     setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
     if (hello?.role === 'follower') post(context, name, { kind: 'resend', of, isSplit: true })
   }
+}
+
+/** Returns the fields in which a rebase has moved an insertion of an entry next to another element. */
+function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly string[] {
+  if (made.delta === settled.delta) return []
+  return fieldsAcross(type, made.delta.state, settled.delta.state)
+    .filter(({ type: field, parts }) => !contextLeq(neighborsOf(field, parts[0]), neighborsOf(field, parts[1])))
+    .map(({ name }) => name)
+}
+
+/** Dropped content can return, and then counts as concurrent with the insertions that were moved away from it. */
+function warnOfMoves(context: StepContext, fields: readonly string[]): void {
+  const text = `Store: the server refused a change that this store only passed on. Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. If that content is accepted later, their order can change.`
+  context.effects.push({ kind: 'warning', text })
 }
 
 /** Adds each seed to the first edit of its field. Otherwise that edit would replace the initial content. */

@@ -325,6 +325,11 @@ export class Facts {
     )
   }
 
+  /** Returns true if a client has warned that the order of its insertions into a field can change. */
+  isReportedMoved(field: string): boolean {
+    return this.history.warnings.some(text => /content stay in ([^.]*)\./.exec(text)?.[1]?.split(', ').includes(field))
+  }
+
   /**
    * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt: it empties the
    * store, or restores several entries under one writer.

@@ -61,14 +61,26 @@ class Oracle {
         facts.changesThat('adds', field, token).length <= Number(token !== initialToken) &&
         !history.parents.has(keyOf(field, token)),
     )
+    const writerOf = (token: string) => history.creators.get(keyOf(field, token))?.life
+    // The exception "A client has inserted next to content that the server refuses". The insertions of each store still keep their order.
+    const groups = facts.isReportedMoved(field)
+      ? plain.map(token => plain.filter(other => [undefined, writerOf(token)].includes(writerOf(other))))
+      : [plain]
+    for (const group of groups) if (!this.checkOrderOf(field, group)) return
+  }
+
+  /** Returns false if some tokens have another order than an author saw. */
+  private checkOrderOf(field: string, plain: readonly string[]): boolean {
+    const { history } = this
     for (const change of history.changes) {
       const seen =
         change.effects.find(effect => effect.field === field)?.order.filter(token => plain.includes(token)) ?? []
       const now = plain.filter(token => seen.includes(token))
       if (now.join() === seen.join()) continue
       history.find('misplaced', `${field} has ${now.join('')}, but ${changeText(change)} had ${seen.join('')}`)
-      return
+      return false
     }
+    return true
   }
 
   private readonly isSure = (change: Change): boolean => this.fates.get(change) === 'yes'
@@ -197,7 +209,10 @@ class Oracle {
     )
   }
 
-  /** The exception "A client of an edge server reaches the central one directly, and passes on another user's provisional change". */
+  /**
+   * The exception "A client of an edge server reaches the central one directly, and passes on another user's provisional change".
+   * It covers edits of that change's content, and of what its writer added between it and the edit.
+   */
   private editsRefused({ effects, life, atMs }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const mayBeRefused = (other: Change | undefined): boolean =>
