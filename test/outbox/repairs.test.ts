@@ -62,6 +62,34 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     }),
   )
 
+  test.each([
+    ['the same fields', {}],
+    ['other fields', { read: ['tags', 'total'], write: ['tags', 'total'] }],
+  ])(
+    'a tab without a server restores a lost change, although its state is too large for a neighbor with %s',
+    story(hasRoles, async (w, _: string, earlier: object) => {
+      const [tabs, line] = [w.channel(), w.at.line()]
+      const authorize = (_: unknown, { name }: { name: string }) => ({ write: true, ...(name === 'first' && earlier) })
+      const lost = await w.serve(schema, { authorize })
+      const device = w.disk()
+      const first = await w.open(schema, { replica: 'first', disk: device, peers: [line] })
+      lost.tags.change(tags => tags.add('x'.repeat(20_000)))
+      lost.total.change(total => total.increment())
+      expect(await w.until(() => first.total.value === 1)).toBe(true)
+      await w.pass(2000)
+      await w.close(first)
+      w.crash(lost)
+      const limits = { fieldBytesMax: 10_000 }
+      const server = await w.serve(schema, { limits, authorize: () => ({ write: true }) })
+      const online = await w.open(schema, { limits, peers: [tabs, w.at.line()] })
+      await w.pass(2000)
+      const offline = await w.open(schema, { replica: 'first', disk: device, peers: [tabs] })
+      await w.pass(20_000)
+      for (const { total, tags } of [server, online, offline]) expect([total.value, tags.value.size]).toEqual([1, 0])
+      expect(w.warnings).toEqual([expect.stringContaining('may lack changes')])
+    }),
+  )
+
   test(
     'a tab without a server restores a lost change, although it disagrees with its neighbor about another one',
     story(hasRoles, async w => {

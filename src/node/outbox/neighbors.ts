@@ -236,7 +236,7 @@ export function passRepair(context: StepContext, settings: OutboxSettings, from:
   } else if (upstream !== undefined && canAnswer(context, from)) postInOrder(context, settings, upstream, repair)
 }
 
-/** Returns false if only the authority can join the two states. */
+/** Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit its limits. */
 function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): boolean {
   const { of, ledger, lacks } = repair
   const { type } = settings[of]
@@ -249,11 +249,8 @@ function mergeRepair(context: StepContext, settings: OutboxSettings, from: strin
   if (mayForget || !sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks))
     return settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
   const after = merge(type, before, delta)
-  if (
-    after === before ||
-    sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
-  )
-    return true
+  if (after === before) return true
+  if (sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })) return false
   refuseForged(type, before, after, delta)
   adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)

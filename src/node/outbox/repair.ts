@@ -323,7 +323,7 @@ function withAllowedGains(
 
 /**
  * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then offers the result
- * to its server. Returns false if the join would forget a removal.
+ * to its server. Returns false if the join would forget a removal, or exceed a limit.
  */
 export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): boolean {
   const { context, settings, of } = judging
@@ -334,7 +334,7 @@ export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): b
   const joined = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
   const next = { ...joined, ledger: withoutHidden(joined.ledger, hidden) }
   if (forgetsRemoval(type, next, held.replica, delta)) return false
-  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return true
+  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return false
   refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
   // The delta may have content in fields that this store lacks.
   adopt(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)

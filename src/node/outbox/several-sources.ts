@@ -124,7 +124,7 @@ export function openMutual(
     endLinks(context, settings)
     return
   }
-  // The source cannot see this, so asking again would not help.
+  // A merge would drop a removal that waits here. The link stays closed: the source would only give the same answer again.
   if (classes.some(of => waitsForMissing(context[of].sync.replica, verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
