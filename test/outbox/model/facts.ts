@@ -222,9 +222,13 @@ export class Facts {
   sharesDisputedField(change: Change): boolean {
     const sharesField = (other: Change): boolean =>
       this.fieldsOf(other).some(field => this.fieldsOf(change).includes(field))
+    // A change that an edge or a client has rejected first reaches the server without its fields.
+    const hasUnknownFields = ({ rejection }: Change): boolean =>
+      this.history.statistics.has(otherVerdicts) &&
+      (hasEdge(this.schedule) || /a change that was rejected|a rejected change/.test(rejection?.reason ?? ''))
     // If it now accepts what it had rejected, no field can be restored.
     const blocksRepair = (other: Change): boolean =>
-      (sharesField(other) && this.isDisputed(other)) ||
+      ((sharesField(other) || hasUnknownFields(other)) && this.isDisputed(other)) ||
       (this.isAcceptedOnSecondTry(other) && this.history.statistics.has(otherVerdicts)) ||
       (this.isRevivedByBackup(other) &&
         (this.history.statistics.has(otherVerdicts) || [...other.shownBy.keys()].some(({ isLast }) => isLast)))
