@@ -428,13 +428,22 @@ class Oracle {
     })
   }
 
-  /** Returns true if `later` removes what `earlier` wrote to a field, or a void write that replaced that. */
+  /**
+   * Returns true if `later` removes what `earlier` wrote to a field, or a void write that replaced that. The later writes of the
+   * same store count too, because they arrive after it.
+   */
   private isReplacedBy(earlier: Change, later: Change, field: string): boolean {
-    return earlier.effects
-      .flatMap(effect => (effect.field === field ? effect.adds : []))
-      .flatMap(token => this.facts.changesThat('removes', field, token))
-      .filter(next => next.number > earlier.number)
-      .some(next => next === later || (!this.isSure(next) && this.isReplacedBy(next, later, field)))
+    const found = new Set([earlier])
+    for (const change of found) {
+      const replacing = this.history.changes
+        .filter(({ life, number }) => life === change.life && change.number <= number && number < later.number)
+        .flatMap(({ effects }) => effects.flatMap(effect => (effect.field === field ? effect.adds : [])))
+        .flatMap(token => this.facts.changesThat('removes', field, token))
+        .filter(next => next.number > change.number)
+      if (replacing.includes(later)) return true
+      for (const next of replacing) if (!this.isSure(next)) found.add(next)
+    }
+    return false
   }
 
   /** Returns true if a removal took effect, and nothing can have restored or kept the token. */
