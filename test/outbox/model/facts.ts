@@ -324,14 +324,17 @@ export class Facts {
 
   /** Returns true if a server has warned that a field may lack changes. */
   isReportedIncomplete(field: string): boolean {
-    return this.history.warnings.some(text =>
-      /\. ([^.]*) may lack changes/.exec(text)?.[1]?.split(', ').includes(field),
-    )
+    return this.isNamedInWarning(/\. ([^.]*) may lack changes/, field)
   }
 
   /** Returns true if a client has warned that the order of its insertions into a field can change. */
   isReportedMoved(field: string): boolean {
-    return this.history.warnings.some(text => /content stay in ([^.]*)\./.exec(text)?.[1]?.split(', ').includes(field))
+    return this.isNamedInWarning(/content stay in ([^.]*)\./, field)
+  }
+
+  /** @param pattern captures the list of fields in a warning. */
+  private isNamedInWarning(pattern: RegExp, field: string): boolean {
+    return this.history.warnings.some(text => pattern.exec(text)?.[1]?.split(', ').includes(field))
   }
 
   /**

@@ -64,7 +64,7 @@ class Oracle {
     const writerOf = (token: string) => history.creators.get(keyOf(field, token))?.life
     // The exception "A client has inserted next to content that the server refuses". The insertions of each store still keep their order.
     const groups = facts.isReportedMoved(field)
-      ? plain.map(token => plain.filter(other => [undefined, writerOf(token)].includes(writerOf(other))))
+      ? [...new Set(plain.map(writerOf))].map(life => plain.filter(token => (writerOf(token) ?? life) === life))
       : [plain]
     for (const group of groups) if (!this.checkOrderOf(field, group)) return
   }
