@@ -190,7 +190,23 @@ export interface RelayEngine {
     stream: string,
     deadline: EngineDeadline,
   ) => Promise<Exclude<EngineOutcome<RelaySnapshot | undefined>, EngineUnknown>>
+  /** Read-only calls for room servers. Without them, rooms cannot be listed, or read from another process. */
+  readonly inspector?: RelayInspector
   readonly close: () => Promise<void>
+}
+
+/** The calls with which a room server checks a relay engine, lists its rooms and reads them. None of them creates a stream. */
+export interface RelayInspector {
+  /**
+   * Resolves to a warning for each setting that can lose acknowledged messages.
+   *
+   * The outcome is `failed` if the server refuses this configuration, and `unknown` if it cannot be reached now.
+   */
+  readonly check: (deadline: EngineDeadline) => Promise<EngineOutcome<readonly string[]>>
+  /** Resolves to the names of the streams that start with `prefix` and have had a message, in any order. */
+  readonly streams: (prefix: string, deadline: EngineDeadline) => Promise<Ok<readonly string[]> | Failed>
+  /** Resolves to the position of a stream's last message, or undefined if it has none. */
+  readonly end: (stream: string, deadline: EngineDeadline) => Promise<Ok<EnginePosition | undefined> | Failed>
 }
 
 /** The callbacks of a stream follower. */

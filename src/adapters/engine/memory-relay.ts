@@ -38,7 +38,10 @@ export function relayClient(server: RelayServer, net: Net, label: string): Relay
     async follow(stream, after, listener) {
       const end = follow(streamOf(server, stream), net, Number(after ?? 0), listener)
       ends.add(end)
-      return end
+      return () => {
+        ends.delete(end)
+        end()
+      }
     },
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const sent = { bytes: bytes.slice(), upTo }
@@ -50,6 +53,15 @@ export function relayClient(server: RelayServer, net: Net, label: string): Relay
         return snapshot && { bytes: snapshot.bytes.slice(), upTo: snapshot.upTo }
       }
       return way.read(load, deadline)
+    },
+    inspector: {
+      async check(deadline) {
+        const outcome = await way.read(() => [], deadline)
+        return outcome.kind === 'ok' ? outcome : { kind: 'unknown', reason: outcome.reason }
+      },
+      streams: (prefix, deadline) =>
+        way.read(() => [...server.keys()].filter(name => name.startsWith(prefix) && endOf(server, name)), deadline),
+      end: (stream, deadline) => way.read(() => endOf(server, stream), deadline),
     },
     async close() {
       way.close()
@@ -64,6 +76,11 @@ function streamOf(server: RelayServer, name: string): Stream {
   const stream: Stream = { era: 0, messages: [], dropped: 0, snapshot: undefined, followers: new Set() }
   server.set(name, stream)
   return stream
+}
+
+function endOf(server: RelayServer, name: string): string | undefined {
+  const { dropped = 0, messages = [] } = server.get(name) ?? {}
+  return messages.length === 0 ? undefined : `${dropped + messages.length}`
 }
 
 function append(stream: Stream, message: Uint8Array): string {

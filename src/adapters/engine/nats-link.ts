@@ -87,6 +87,10 @@ const payloadOf = (limit: number): number => Math.max(limit - 1024, 768)
 
 /** Connects when it is first asked, and again for ever. */
 export function natsLink(options: NatsOptions): NatsLink {
+  // The message shows no argument, because it may hold a password.
+  invariant(Array.isArray(options?.servers), 'argument', () => {
+    return 'NATS: expected options such as { servers: ["127.0.0.1:4222"] }. The engine opens its own connection.'
+  })
   const { servers, name = 'meldkit', replicas = 3, payloadBytesMax = 1024 * 1024, connection } = options
   invariant(/^[^\s.*>/\\]+$/.test(name), 'argument', () => `NATS: name "${name}" must be letters, digits, - and _.`)
   const { within, interrupt, pause, isClosed, close } = answers()

@@ -2,11 +2,17 @@
  * Streams of messages in NATS JetStream: the relay engine. How a stream is followed stands in `nats-follow.ts`.
  */
 import { failed, ok } from '../../core/base/outcome'
-import type { EngineDeadline, EngineOutcome, EnginePosition, RelayEngine } from '../../store/engine-adapter'
+import type {
+  EngineDeadline,
+  EngineOutcome,
+  EnginePosition,
+  RelayEngine,
+  RelayInspector,
+} from '../../store/engine-adapter'
 import { followStream } from './nats-follow'
 import { type NatsClient, type NatsLink, timeLeft } from './nats-link'
 import { snapshotsOver } from './nats-snapshot'
-import { birthOf, isWhole, positionIn, positionText, type StreamPlace, streamPlace } from './nats-stream'
+import { birthOf, infoOf, isWhole, positionIn, positionText, type StreamPlace, streamPlace } from './nats-stream'
 
 /** The relay of a connection. */
 export function relayOver(link: NatsLink, label: string): RelayEngine {
@@ -50,6 +56,33 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
     publish: async (stream, message, deadline) => publish(stream, message.slice(), deadline),
     follow: async (stream, after, listener) => followStream(link, placeOf(stream), after, listener),
     ...snapshotsOver(link, label, { drop, isWhole: (client, stream) => isWhole(client, placeOf(stream)) }),
+    inspector: inspectorOf(link),
     close: link.close,
+  }
+}
+
+/** A client cannot read the server's `sync_interval`, so there are no warnings. */
+function inspectorOf(link: NatsLink): RelayInspector {
+  async function namesIn({ manager }: NatsClient): Promise<string[]> {
+    const names: string[] = []
+    for await (const { config, state } of manager.streams.list(`${link.name}.stream.*`))
+      if (state.last_seq > 0) names.push(JSON.parse(config.description ?? '""'))
+    return names
+  }
+  return {
+    async check(deadline) {
+      const outcome = await link.read(({ manager }) => manager.getAccountInfo(), deadline)
+      if (outcome.kind === 'ok') return ok([])
+      return /Violation|not enabled/i.test(outcome.reason) ? outcome : { kind: 'unknown', reason: outcome.reason }
+    },
+    async streams(prefix, deadline) {
+      const outcome = await link.read(namesIn, deadline, deadline.deadlineMs)
+      return outcome.kind === 'ok' ? ok(outcome.value.filter(name => name.startsWith(prefix))) : outcome
+    },
+    end: (stream, deadline) =>
+      link.read(async client => {
+        const found = await infoOf(client, streamPlace(link, stream))
+        return found?.state.last_seq ? positionText({ born: birthOf(found), seq: found.state.last_seq }) : undefined
+      }, deadline),
   }
 }

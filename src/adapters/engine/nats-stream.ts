@@ -62,7 +62,7 @@ export function placeAfter(after: EnginePosition | undefined, found: StreamFound
   return { born, seq: position.born === born ? Math.min(position.seq, found.state.last_seq) : 0 }
 }
 
-const infoOf = ({ manager }: NatsClient, { stream }: StreamPlace): Promise<StreamFound | undefined> =>
+export const infoOf = ({ manager }: NatsClient, { stream }: StreamPlace): Promise<StreamFound | undefined> =>
   manager.streams.info(stream).catch(error => {
     if (error.status === 404) return undefined
     throw error

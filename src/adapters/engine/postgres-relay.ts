@@ -5,9 +5,9 @@
  * would not do, since it counts before the commit.
  */
 import { failed, ok } from '../../core/base/outcome'
-import type { RelayEngine, RelayListener } from '../../store/engine-adapter'
+import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
 import { bytesOfName, hexOfName, plainBytes } from './postgres-bytes'
-import { channel } from './postgres-schema'
+import { channel, followsOnly } from './postgres-schema'
 import type { Asking, Statement } from './postgres-session'
 import { again, type Wake } from './postgres-wake'
 
@@ -51,8 +51,41 @@ const load: Statement = {
   text: 'SELECT up_to::text, snapshot FROM meldkit_snapshot WHERE stream = $1',
 }
 
+const names: Statement = {
+  name: 'meldkit_names',
+  text: 'SELECT name FROM meldkit_stream WHERE substring(name FOR length($1::bytea)) = $1::bytea',
+}
+const end: Statement = { name: 'meldkit_last', text: 'SELECT last::text FROM meldkit_stream WHERE name = $1' }
+const settings: Statement = {
+  name: 'meldkit_settings',
+  text: `SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS commit, pg_is_in_recovery() AS follows`,
+}
+
+/** @param ignored the settings of the server that do not matter to this client. */
+function inspectorOf({ read, check }: Asking, ignored: readonly string[]): RelayInspector {
+  return {
+    check: deadline =>
+      check(async ({ ask }) => {
+        const [{ fsync, commit, follows } = {}] = await ask(settings, [])
+        if (follows === true) throw followsOnly()
+        return Object.entries({ fsync, synchronous_commit: commit })
+          .filter(([name, value]) => value === 'off' && !ignored.includes(name))
+          .map(([name]) => `${name} is off, so a crash can lose acknowledged writes. Turn it on.`)
+      }, deadline),
+    streams: (prefix, deadline) =>
+      read(async ({ ask }) => {
+        const rows = await ask(names, [bytesOfName(prefix)])
+        return rows.map(({ name }) =>
+          new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(plainBytes(name)),
+        )
+      }, deadline),
+    end: (stream, deadline) =>
+      read(async ({ ask }) => (await ask(end, [bytesOfName(stream)]))[0]?.last as string | undefined, deadline),
+  }
+}
+
 /** A client for eventual and causal data. */
-export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngine {
+export function relayOver(label: string, asking: Asking, wake: Wake, ignored: readonly string[]): RelayEngine {
   const { read, write } = asking
   return {
     capability: 'relay',
@@ -78,6 +111,7 @@ export function relayOver(label: string, asking: Asking, wake: Wake): RelayEngin
         const [row] = await ask(load, [bytesOfName(stream)])
         return row && { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
       }, deadline),
+    inspector: inspectorOf(asking, ignored),
     async close() {
       asking.close()
       wake.close()

@@ -47,6 +47,8 @@ const pooled = ['26000', '42P05']
 const retried = ['40001', '40P01', ...pooled]
 /** Errors that come with a state and yet leave open what was done: connections that end, statements of unknown completion. */
 const openStates = /^(08|57P|40003|58|XX)/
+/** A wrong user, password, database or schema, a missing privilege, or a standby. */
+const refusedStates = /^(28|3D|3F|42501|25006)/
 /** There is no such table, though there was one: the database came back without it. */
 const noTable = '42P01'
 
@@ -55,6 +57,8 @@ export interface Asking {
   /** Does something that has an effect; again only when it was certainly rolled back. */
   readonly write: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   readonly read: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
+  /** Like `read`, but `failed` means that PostgreSQL refuses this user or database. Other problems may pass, and are `unknown`. */
+  readonly check: Asking['write']
   readonly isOpen: () => boolean
   readonly close: () => void
 }
@@ -79,6 +83,7 @@ export function asking(database: Database, prepare: (session: Session) => Promis
   async function write<T>(
     work: (session: Session) => Promise<T>,
     { deadlineMs }: EngineDeadline,
+    caught?: (error: unknown) => void,
   ): Promise<EngineOutcome<T>> {
     if (isClosed) return failed('The engine is closed.')
     /** Whether something was asked that may have an effect, and what ends the session when time is over. */
@@ -104,6 +109,7 @@ export function asking(database: Database, prepare: (session: Session) => Promis
           }
         }
       } catch (error) {
+        caught?.(error)
         if (stateOf(error) === noTable) prepared = undefined
         isBroken = isOpenEnded(error)
         return call.isSent && isBroken ? { kind: 'unknown', reason: messageOf(error) } : failed(messageOf(error))
@@ -126,7 +132,10 @@ export function asking(database: Database, prepare: (session: Session) => Promis
       const timer = setTimeout(() => giveUp(`PostgreSQL did not answer within ${deadlineMs} ms.`), deadlineMs)
       closing.add(closed)
       // Who cannot connect has sent nothing.
-      answered().then(finish, error => finish(failed(`No connection to PostgreSQL: ${messageOf(error)}`)))
+      answered().then(finish, error => {
+        caught?.(error)
+        finish(failed(`No connection to PostgreSQL: ${messageOf(error)}`))
+      })
     })
   }
 
@@ -135,6 +144,13 @@ export function asking(database: Database, prepare: (session: Session) => Promis
     async read(work, deadline) {
       const outcome = await write(work, deadline)
       return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
+    },
+    async check(work, deadline) {
+      let isRefused = false
+      const outcome = await write(work, deadline, error => {
+        isRefused = refusedStates.test(stateOf(error)) || messageOf(error).startsWith('SASL:')
+      })
+      return outcome.kind === 'ok' || isRefused ? outcome : { kind: 'unknown', reason: outcome.reason }
     },
     isOpen: () => !isClosed,
     close() {

@@ -4,7 +4,7 @@
  * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary servers, which is
  * what other systems are for; and administration: users, backups, failover.
  */
-import { invariant } from '../../core/base/error'
+import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
@@ -124,7 +124,12 @@ export function postgresStrong(
  */
 export function postgresRelay(database: PostgresPool | PostgresInProcess, options: PostgresOptions = {}): RelayEngine {
   const from = databaseOf(database, options)
-  return relayOver(labelOf(options), asking(from, migrate), wakeOf(database, from, options))
+  // PGlite has no server whose settings an operator could change.
+  const ignored = [
+    ...('connect' in database ? [] : ['fsync']),
+    ...(options.synchronousCommit ? ['synchronous_commit'] : []),
+  ]
+  return relayOver(labelOf(options), asking(from, migrate), wakeOf(database, from, options), ignored)
 }
 
 /** The system comes first, as with all engines: telemetry tells them apart by it. */
@@ -134,7 +139,24 @@ function labelOf({ label = '' }: PostgresOptions): string {
 }
 
 function databaseOf(database: PostgresPool | PostgresInProcess, options: PostgresOptions): Database {
-  return 'connect' in database ? poolOf(database, options) : inProcess(database)
+  const has = (name: string): boolean => typeof database === 'object' && database !== null && name in database
+  return !has('connect') && has('transaction') && has('listen')
+    ? inProcess(database as PostgresInProcess)
+    : poolOf(database as PostgresPool, options)
+}
+
+/** @throws InvariantError `argument`. It never shows the argument, which may hold a password. */
+function checkPool(pool: PostgresPool): void {
+  // A `pg.Client` has the same methods, but can connect only once.
+  const isClient = typeof pool === 'object' && pool !== null && 'connectionParameters' in pool
+  invariant(typeof pool?.connect === 'function' && typeof pool.on === 'function' && !isClient, 'argument', () => {
+    const got = isClient
+      ? 'a pg.Client'
+      : typeof pool === 'function'
+        ? 'a function, such as a postgres.js client'
+        : kindOf(pool)
+    return `PostgreSQL: expected a pg.Pool or a PGlite database, got ${got}. Pass new pg.Pool({ connectionString }).`
+  })
 }
 
 function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, options: PostgresOptions): Wake {
@@ -178,6 +200,7 @@ const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) =>
 const unprepared = new WeakSet<PostgresPool>()
 
 function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Database {
+  checkPool(pool)
   invariant([undefined, 'local', 'remote_write', 'on', 'remote_apply'].includes(synchronousCommit), 'argument', () => {
     return `PostgreSQL: synchronousCommit must be local, remote_write, on or remote_apply, got ${synchronousCommit}.`
   })

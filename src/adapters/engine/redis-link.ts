@@ -69,6 +69,9 @@ const fixed = {
   sentinelRetryStrategy: () => mostMs,
 } as const
 
+/** A full server closes before the client has read its error. */
+const closedEarly = 'The server closed a new connection. It may have reached its max number of clients.'
+
 /** The reason given for a Cluster object, and for a server in cluster mode. */
 export const noCluster = 'Redis Cluster is not supported. Use a server without cluster mode, or Sentinel.'
 
@@ -108,9 +111,11 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   let isUsable = false
   /** Set when the server cannot be used over the current connection. */
   let refusal: string | undefined
+  // Any number of followers may watch one connection.
+  client.setMaxListeners(0)
   // Without a listener the client writes to the console.
   client.on('error', (error: Error & { command?: { name: string } }) => {
-    problem = error.message
+    problem = !isUsable && /EPIPE|ECONNRESET/.test(error.message) ? closedEarly : error.message
     // After a failed SELECT the client would continue in database 0.
     if (error.command?.name === 'select') refusal = `Cannot select database ${db}: ${problem}`
     // The client emits no `close` while it looks for a sentinel.
@@ -120,6 +125,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   /** When something was asked, if nothing has come since. The first who asks is the client itself. */
   let silentSince: number | undefined
   client.on('connect', () => {
+    problem = closedEarly
     silentSince = performance.now()
     // A long reply that is still arriving is not silence.
     client.stream.on('data', () => {
@@ -143,6 +149,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
     else if (hello.includes('role,replica') && !acceptsReplica) refusal = 'This is a replica. Use the primary.'
     if (refusal !== undefined) return giveUp(refusal)
     isUsable = true
+    problem = 'The connection was lost.'
     failures = 0
     silentSince = undefined
     client.emit('usable')
@@ -209,7 +216,9 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
     renew()
   }
   const renewSilent = () => {
-    if (silentSince !== undefined && performance.now() - silentSince > silentMs) renew()
+    if (silentSince === undefined || performance.now() - silentSince <= silentMs) return
+    problem = 'The server does not answer.'
+    renew()
   }
   const call = (name: string, rest: readonly RedisArgument[]) =>
     client.callBuffer(name, ...(rest as [RedisArgument])) as Promise<RedisReply>

@@ -8,12 +8,14 @@
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
+import { again } from './polling'
+import { redisInspector } from './redis-inspector'
 import { isDemoted, type RedisAddress, type RedisLink, type RedisReply, redisLink } from './redis-link'
 
 const messageBytesMax = 1024 * 1024
 
-/** How many messages are read at once, how long it is waited for the next, and how long after a failure. */
-const [batchMax, waitMs, failureMs] = [16, 2000, 50]
+/** The messages per read, the time that a read blocks, the pause after a failure, and the pause between two polls. */
+const [batchMax, waitMs, failureMs, pollMs] = [16, 2000, 50, 500]
 /** How much longer than it waits an answer may take; then the connection is taken for dead. */
 const answerMs = 3000
 
@@ -48,23 +50,23 @@ const saveScript = `${order}
   return 1
 `
 
-const keysOf = (stream: string) => [`meldkit:stream:${stream}`, `meldkit:snapshot:${stream}`] as const
+const streamPrefix = 'meldkit:stream:'
+const keysOf = (stream: string) => [streamPrefix + stream, `meldkit:snapshot:${stream}`] as const
 
-/** Connects, and again for each who follows: they wait in Redis. */
+/**
+ * Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which the first stream
+ * waits, and one that all other followers poll over.
+ */
 export function relayOver(address: RedisAddress): RelayEngine {
   const link = redisLink(address)
-  /** The connections of followers and snapshots, each with the function that closes it. */
-  const others = new Map<RedisLink, () => void>()
+  const [snapshots, waiting, polling] = [0, 1, 2].map(() => sharedLink(address)) as [Shared, Shared, Shared]
+  const followers = new Map<string, Set<Follower>>()
+  /** A store follows one stream. A room server follows its notices first, and a room only to read its own writes back. */
+  let first: string | undefined
 
-  /** A snapshot gets its own connection. Otherwise messages would wait behind it, time out, and break the connection. */
+  /** Messages would wait behind a snapshot, time out, and break their connection. */
   async function apart<T>(work: (link: RedisLink) => Promise<T>): Promise<T> {
-    if (link.isClosed()) return work(link)
-    const own = redisLink(address)
-    others.set(own, own.close)
-    const outcome = await work(own)
-    others.delete(own)
-    own.close()
-    return outcome
+    return link.isClosed() ? work(link) : work(snapshots.take()).finally(snapshots.release)
   }
 
   return {
@@ -75,20 +77,24 @@ export function relayOver(address: RedisAddress): RelayEngine {
       if (message.length > messageBytesMax)
         return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
       const added = await link.write(['XADD', keysOf(stream)[0], '*', 'm', Buffer.from(message)], deadline)
+      for (const follower of followers.get(stream) ?? []) follower.wake()
       if (added.kind === 'ok') return ok(String(added.value))
       // Followers only read, so they may not notice that their server was demoted.
-      if (isDemoted(added.reason)) for (const other of others.keys()) other.renew()
+      if (isDemoted(added.reason)) for (const other of [snapshots, waiting, polling]) other.current()?.renew()
       return added
     },
     async follow(stream, after, listener) {
       if (link.isClosed()) return () => {}
-      const own = redisLink(address)
-      const end = follow(own, stream, after ?? '', listener)
-      others.set(own, end)
-      return () => {
-        others.delete(own)
-        end()
-      }
+      first ??= stream
+      const shared = stream === first && waiting.current() === undefined ? waiting : polling
+      const all = followers.get(stream) ?? new Set()
+      const follower = follow(shared.take(), shared === waiting, stream, after ?? '', listener, () => {
+        all.delete(follower)
+        if (all.size === 0) followers.delete(stream)
+        shared.release()
+      })
+      followers.set(stream, all.add(follower))
+      return follower.end
     },
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const command = ['EVAL', saveScript, 2, ...keysOf(stream), upTo, Buffer.from(bytes)]
@@ -102,30 +108,74 @@ export function relayOver(address: RedisAddress): RelayEngine {
       const [upTo, bytes] = loaded.value as readonly (Buffer | null)[]
       return ok(upTo ? { upTo: upTo.toString(), bytes: new Uint8Array(bytes as Buffer) } : undefined)
     },
+    inspector: redisInspector(link, streamPrefix),
     async close() {
       link.close()
-      for (const end of others.values()) end()
+      snapshots.current()?.close()
+      for (const all of [...followers.values()]) for (const follower of [...all]) follower.end()
     },
   }
 }
 
-/** Gives one message after the other; closes its connection in the end. */
-function follow(link: RedisLink, stream: string, after: EnginePosition, listener: RelayListener): () => void {
+/** A connection that is open while it has users. */
+interface Shared {
+  readonly take: () => RedisLink
+  readonly release: () => void
+  readonly current: () => RedisLink | undefined
+}
+
+function sharedLink(address: RedisAddress): Shared {
+  let link: RedisLink | undefined
+  let users = 0
+  return {
+    take() {
+      users++
+      link ??= redisLink(address)
+      return link
+    },
+    release() {
+      if (--users > 0) return
+      link?.close()
+      link = undefined
+    },
+    current: () => link,
+  }
+}
+
+interface Follower {
+  /** Reports a message of this engine, so that a follower that polls reads it at once. */
+  readonly wake: () => void
+  readonly end: () => void
+}
+
+/** Delivers the messages in order. With `isBlocking` it waits for them in Redis, which needs a connection of its own. */
+function follow(
+  link: RedisLink,
+  isBlocking: boolean,
+  stream: string,
+  after: EnginePosition,
+  listener: RelayListener,
+  ended: () => void,
+): Follower {
   const keys = keysOf(stream)
   const unwatch = link.watch(listener.connected)
-  const end = () => {
-    unwatch()
-    link.close()
-  }
-
+  let last = after
   /** Drops to 1 after a failure, because a full batch of large messages may never arrive in time on a slow link. */
   let batch = batchMax
 
-  /** The messages after a position, perhaps none; undefined when Redis did not answer. */
-  async function next(last: EnginePosition): Promise<readonly Message[] | 'gap' | undefined> {
-    const command = ['XREAD', 'COUNT', batch, 'BLOCK', waitMs, 'STREAMS', keys[0], last === '' ? '0-0' : last]
+  function end(): void {
+    if (reading.isOver()) return
+    reading.end()
+    unwatch()
+    ended()
+  }
+
+  /** Returns the next messages, perhaps none; undefined if Redis did not answer. */
+  async function next(): Promise<readonly Message[] | 'gap' | undefined> {
+    const block = isBlocking ? ['BLOCK', waitMs] : []
+    const command = ['XREAD', 'COUNT', batch, ...block, 'STREAMS', keys[0], last === '' ? '0-0' : last]
     const deadline = { deadlineMs: waitMs + answerMs }
-    // Redis carries out the second when it has answered the first: what was dropped before is missing in what was found.
+    // Redis runs the check after it has answered the read, so the check covers all that was dropped before.
     const [found, isWhole] = await Promise.all([
       link.read(command, deadline),
       link.read(['EVAL', wholeScript, 2, ...keys, last], deadline),
@@ -135,30 +185,30 @@ function follow(link: RedisLink, stream: string, after: EnginePosition, listener
     return isWhole.value === 1 ? messagesOf(found.value) : 'gap'
   }
 
-  async function give(): Promise<void> {
-    let last = after
-    while (!link.isClosed()) {
-      const messages = await next(last)
-      if (link.isClosed()) return
+  const reading = again(async () => {
+    for (;;) {
+      const count = batch
+      const messages = await next()
+      if (reading.isOver()) return 0
       if (messages === 'gap') {
         end()
         listener.gap()
-        return
+        return 0
       }
       if (messages === undefined) {
-        link.renew()
-        await link.pause(failureMs)
+        if (isBlocking) link.renew()
+        return isBlocking ? failureMs : pollMs
       }
-      for (const { bytes, position } of messages ?? []) {
+      for (const { bytes, position } of messages) {
         await listener.message(bytes, position)
-        if (link.isClosed()) return
+        if (reading.isOver()) return 0
         last = position
       }
+      if (!isBlocking && messages.length < count) return pollMs
     }
-  }
-
-  void give()
-  return end
+  })
+  reading.wake()
+  return { wake: reading.wake, end }
 }
 
 interface Message {

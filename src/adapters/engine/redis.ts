@@ -31,7 +31,7 @@ export function redisCache(address: RedisAddress): CacheEngine {
   return cacheOver(address)
 }
 
-// Cost: a publish is one round trip. Following needs its own connection, and two round trips for up to 16 messages. The stream holds
+// Cost: a publish is one round trip. Following needs another connection, and two round trips for up to 16 messages. The stream holds
 // the messages since the second newest snapshot.
 /**
  * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.

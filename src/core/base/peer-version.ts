@@ -1,0 +1,10 @@
+/** Optional peer dependencies accept every version, so that they never block an install. Their entry points check them instead. */
+import { invariant } from './error'
+
+/**
+ * @param isSupported true if the package has a feature that came with the `oldest` supported version.
+ * @throws InvariantError `argument`
+ */
+export function checkPeer(name: string, oldest: string, isSupported: boolean): void {
+  invariant(isSupported, 'argument', () => `This entry point needs ${name} ${oldest} or newer. Update that package.`)
+}
