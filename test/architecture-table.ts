@@ -118,7 +118,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   'adapters/transport': {
     holds: 'adapters to networks',
     mayImport: [...toCodec, 'store/adapter', 'store/platform'],
-    packages: { ws: 'adapters/transport/websocket-listener' },
+    packages: { ws: 'adapters/transport/ws' },
     impure: true,
   },
   'adapters/storage': {
@@ -166,9 +166,8 @@ export const folders: Readonly<Record<string, Folder>> = {
   rooms: {
     holds: 'a server that opens a store for each document',
     mayImport: [...toGuarantees, 'store', 'adapters/transport', 'edit'],
-    packages: { ws: 'rooms/forward' },
     impure: true,
-    classes: ['registry', 'room', 'saved-storage', 'visit'],
+    classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',

@@ -47,6 +47,8 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
 /** A change with what its fields show without it, which rules about content need. */
 export interface FilteredChange extends IncomingChange {
   readonly before?: (field: string) => unknown
+  /** Returns the bytes of memory that the change adds, about. */
+  readonly growth?: () => number
 }
 
 /** Values by field, each made when it is looked at: most rules need none. */

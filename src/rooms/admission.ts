@@ -7,13 +7,15 @@ import { isPlainObject, valuesEqual } from '../core/codec/value'
 import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
 import { features } from '../store/features'
 import type { Plan } from '../store/plan'
-import type { RoomPermissions, RoomRequest, RoomsOptions } from './options'
+import type { RoomPermissions, RoomRequest, RoomServerOptions } from './options'
 
 /** What a client may do, and until when. */
 export interface Ticket {
   readonly permissions: Permissions
   /** Milliseconds since 1970; undefined if it does not expire. */
   readonly untilMs?: number | undefined
+  /** True for a store of `server.open`. */
+  readonly isServer?: boolean
 }
 
 /** The members of a room never change, so no client has that permission. */
@@ -24,7 +26,7 @@ const year2001 = 1e12
 
 /** Rejects with what `authorize` throws, and with an `InvariantError` for an answer that makes no sense. */
 export async function admit(
-  authorize: RoomsOptions['authorize'],
+  authorize: RoomServerOptions['authorize'],
   request: RoomRequest,
   plan: Plan,
 ): Promise<Ticket | Refusal> {
@@ -44,6 +46,19 @@ export async function admit(
     return `Permissions: until must be a date or milliseconds since 1970, got ${show(until)}. Multiply seconds by 1000.`
   })
   return { permissions: user === undefined ? permissions : { ...permissions, user }, untilMs }
+}
+
+/** A process with an earlier schema may list fields that this one has renamed or lacks. */
+export function forwardedTicket(ticket: Ticket, { fields, written, agreed }: Plan): Ticket {
+  const own = (listed: Permissions['write'], among: Plan['fields']): Permissions['write'] =>
+    typeof listed !== 'object'
+      ? listed
+      : listed.flatMap(
+          name => (among.find(({ label }) => label === name) ?? among.find(field => field.name === name))?.label ?? [],
+        )
+  const { read, write, strong } = ticket.permissions
+  const lists = { read: own(read, fields), write: own(write, written), strong: own(strong, agreed) }
+  return { ...ticket, permissions: { ...ticket.permissions, ...lists } as Permissions }
 }
 
 /** Returns true if a user equals a pattern, or has all its properties. */

@@ -7,71 +7,102 @@ import { networkInterfaces } from 'node:os'
 import { subprotocol } from '../adapters/transport/websocket'
 import { type WebSocketServerTransport, webSocketListener } from '../adapters/transport/websocket-listener'
 import { invariant } from '../core/base/error'
-import type { Connection, ConnectionHandlers } from '../store/adapter'
+import type { Connection, ConnectionHandlers, TransportHost } from '../store/adapter'
+import type { Plan } from '../store/plan'
 import { systemRandom } from '../store/platform'
-import { keyIn, permissionsIn } from './forward'
-import { isRoomName, type RoomsOptions, roomNameForm } from './options'
+import { forwardedTicket } from './admission'
+import { type Forwarded, forwardedIn, later } from './cluster/forward'
+import { isRoomName, roomNameForm } from './names'
+import type { RoomServerOptions } from './options'
 import { type Lobby, visit } from './visit'
 
 export interface Entrance extends Pick<WebSocketServerTransport, 'address'> {
-  /** The option `path`, without a slash at its end. */
-  readonly path: string
-  /** Returns where other processes reach this one. */
+  /** Returns the URL at which other processes reach the rooms of this one. */
   readonly url: () => string
+  /** Listens on a port of its own for other processes, since workers share the first one. Resolves to its URL. */
+  readonly listenApart: () => Promise<string>
   /** Ends all connections. */
   readonly stop: () => Promise<void>
 }
 
-/** @param owns returns true if this process has claimed a room under a key. */
+/** @param screenForwarded returns the status that refuses a forwarded request. */
 export async function openEntrance(
-  { path: given = '', ...options }: RoomsOptions,
+  { path: given = '', ...options }: RoomServerOptions,
   lobby: Lobby,
-  owns: (room: string, key: string) => boolean,
+  plan: Plan,
+  screenForwarded: (room: string, request: Forwarded) => number | undefined,
 ): Promise<Entrance> {
   const path = given.replace(/\/+$/, '')
   const roomIn = (url = ''): string => (url.split('?', 1)[0] as string).slice(path.length + 1)
 
-  function screen({ url, headers }: IncomingMessage): number | 'trusted' | undefined {
-    const key = keyIn(headers)
-    if (key !== undefined) return owns(roomIn(url), key) ? 'trusted' : 410
+  function screen({ url, headers }: IncomingMessage, takesClients: boolean): number | 'trusted' | undefined {
+    const forwarded = forwardedIn(headers, roomIn(url))
+    if (forwarded !== undefined) return screenForwarded(roomIn(url), forwarded) ?? 'trusted'
+    // Release 0.1 forwards with this header, and takes the room over after any other answer.
+    if (lobby.isClosing || 'meldkit-room-key' in headers) return later
     // A browser hides the status of an upgrade, so our clients get the reason over the connection.
-    return isRoomName(roomIn(url)) || headers['sec-websocket-protocol']?.includes(subprotocol) ? undefined : 404
+    const isOurs = isRoomName(roomIn(url)) || headers['sec-websocket-protocol']?.includes(subprotocol)
+    return isOurs && takesClients ? undefined : 404
   }
 
   function connected(connection: Connection): ConnectionHandlers {
     const { url, headers } = connection.info as { url: string; headers: IncomingHttpHeaders }
     const room = roomIn(url)
-    if (keyIn(headers) !== undefined) return visit(lobby, connection, room, { permissions: permissionsIn(headers) })
+    const forwarded = forwardedIn(headers, room)
+    if (forwarded !== undefined) return visit(lobby, connection, room, forwardedTicket(forwarded.ticket(), plan))
     if (isRoomName(room)) return visit(lobby, connection, room)
-    lobby.refused(room.slice(0, 200), roomNameForm)
+    lobby.refused(room.slice(0, 200), roomNameForm, 'invalid')
     connection.close(roomNameForm, 'final')
     return { frame() {}, closed() {} }
   }
 
   const { frameBytesMax, connectionsMax } = lobby.limits
-  const listener = webSocketListener({ connectionsMax, ...options, ...(path && { path }) }, { screen })
+  const common = { connectionsMax, ...(path && { path }) }
   const isGuarded = options.authorize !== undefined
-  const stop = await listener.start({
-    frameBytesMax,
-    connected,
-    isGuarded,
-    onError: lobby.onError,
-    random: systemRandom(),
-  })
-  const url = (): string => options.address?.replace(/\/$/, '') ?? likelyUrl(listener, options.server as Server)
-  return { path, url, stop, address: listener.address }
+  const host: TransportHost = { frameBytesMax, connected, isGuarded, onError: lobby.onError, random: systemRandom() }
+  const listener = webSocketListener({ ...common, ...options }, { screen: request => screen(request, true) })
+  const stops = [listener.start(host)]
+  await stops[0]
+  const bound = (): Bound => boundOf(listener, options.server as Server)
+  let apart: Promise<string> | undefined
+
+  async function listenApart(): Promise<string> {
+    invariant(!options.address?.startsWith('wss:') && !lobby.isClosing, 'argument', () => {
+      return `rooms: several processes answer at ${options.address}. Give each its own address.`
+    })
+    const where = { ...common, port: 0, host: bound().host }
+    const own = webSocketListener(where, { screen: request => screen(request, false), isExclusive: true })
+    stops.push(own.start({ ...host, isGuarded: true }))
+    await stops.at(-1)
+    return likelyUrl(own.address() as Bound) + path
+  }
+
+  return {
+    address: listener.address,
+    url: () => (options.address?.replace(/\/$/, '') ?? likelyUrl(bound())) + path,
+    listenApart: () => (apart ??= listenApart()),
+    async stop() {
+      await Promise.allSettled(stops.map(async stop => (await stop)()))
+    },
+  }
 }
 
-/** Returns the address at which other machines most likely reach a server. */
-function likelyUrl(listener: WebSocketServerTransport, server: Server | undefined): string {
+type Bound = NonNullable<ReturnType<WebSocketServerTransport['address']>>
+
+function boundOf(listener: WebSocketServerTransport, server: Server | undefined): Bound {
   const own = listener.address()
   const at = own ? { address: own.host, port: own.port } : server?.address?.()
   invariant(typeof at === 'object' && at !== null && !(server && 'setSecureContext' in server), 'argument', () => {
     return 'rooms: other processes cannot find this server, since it uses TLS or listens on no port yet. Pass address, such as "ws://10.0.0.5:8080".'
   })
-  const isAnywhere = at.address === '::' || at.address === '0.0.0.0'
+  return { host: at.address, port: at.port }
+}
+
+/** Returns the address at which other machines most likely reach a server. */
+function likelyUrl({ host, port }: Bound): string {
+  const isAnywhere = host === '::' || host === '0.0.0.0'
   const interfaces = isAnywhere ? Object.values(networkInterfaces()).flat() : []
   const outer = interfaces.find(each => each?.family === 'IPv4' && !each.internal)
-  const ip = isAnywhere ? (outer?.address ?? '127.0.0.1') : at.address
-  return `ws://${ip.includes(':') ? `[${ip}]` : ip}:${at.port}`
+  const ip = isAnywhere ? (outer?.address ?? '127.0.0.1') : host
+  return `ws://${ip.includes(':') ? `[${ip}]` : ip}:${port}`
 }

@@ -2,12 +2,13 @@
 
 import { invariant, show } from '../core/base/error'
 import { isBytes } from '../core/codec/byte-values'
-import { type Storage, StorageError } from '../store/adapter'
+import type { Storage } from '../store/adapter'
 import { roomKey } from '../store/own-room'
 import { decodeRoom, encodeRoom, isExport } from './records'
+import { openSession } from './storages'
 
 /**
- * Makes a closed storage forget its room, so that the next room to open it adopts its data. Use it to rename or copy a room.
+ * Makes a closed storage forget its room, so that the next room to open it adopts its data. A running server has `copy` for that.
  *
  * @throws StorageError `locked` if the storage is in use.
  *
@@ -19,17 +20,13 @@ import { decodeRoom, encodeRoom, isExport } from './records'
  * await forgetRoom(memoryStorage())
  * ```
  *
- * @see docs/rooms.md#copy-or-rename-a-room
+ * @see docs/deployment.md#copy-or-rename
  */
 export async function forgetRoom(storage: Storage): Promise<void> {
   invariant(typeof storage?.open === 'function', 'argument', () => {
     return `forgetRoom: expected a storage, got ${show(storage)}. For the bytes of save, use withoutRoom.`
   })
-  const session = await storage.open()
-  if (!('records' in session)) {
-    session.cancel()
-    throw new StorageError('locked', `The storage ${storage.label} is held by another store. Close that store first.`)
-  }
+  const session = await openSession(storage)
   await session.write([{ key: roomKey, value: undefined }]).finally(() => session.close())
 }
 
@@ -45,7 +42,7 @@ export async function forgetRoom(storage: Storage): Promise<void> {
  * const copy = (bucket: Map<string, Uint8Array>, bytes: Uint8Array) => bucket.set('board-8', withoutRoom(bytes))
  * ```
  *
- * @see docs/rooms.md#copy-or-rename-a-room
+ * @see docs/deployment.md#copy-or-rename
  */
 export function withoutRoom(bytes: Uint8Array): Uint8Array {
   invariant(isBytes(bytes), 'argument', () => `withoutRoom: expected the bytes that save received, got ${show(bytes)}.`)

@@ -5,6 +5,7 @@
  */
 
 export type { TextDifference, VersionDifference } from './compare'
+export type { Feed, FeedBatch, FeedRow, RoomValue } from './feeds/feed'
 export { forgetRoom, withoutRoom } from './forget-room'
 export type {
   ClientFilter,
@@ -13,7 +14,12 @@ export type {
   RoomEvent,
   RoomPermissions,
   RoomRequest,
+  RoomServerOptions,
+  RoomsBudget,
   RoomsOptions,
 } from './options'
-export { type RoomServer, rooms } from './rooms'
+export type { RateLimit, RateLimits } from './rate-limits'
+export { type ReadRoomOptions, readRoom, type SavedRoom } from './read-room'
+export { rooms } from './rooms'
+export type { ManagedRoomServer, RoomServer } from './server'
 export type { RoomVersion, RoomVersions } from './versions'

@@ -16,11 +16,11 @@ import {
 import { type Opened, openWithParts } from '../store/open'
 import { afterTurn } from '../store/platform'
 import type { Ticket } from './admission'
-import type { RoomKind } from './room'
+import type { RoomKind } from './local-room'
 import { type Lobby, visit } from './visit'
 
 /** `forward` exempts its changes from the rules. */
-const trusted: Ticket = { permissions: { write: true, strong: true, forward: true } }
+const trusted: Ticket = { permissions: { write: true, strong: true, forward: true }, isServer: true }
 const retryMs = 200
 /** How long opening may take. */
 const deadline = 15_000
@@ -67,8 +67,8 @@ function innerTransport(lobby: Lobby, room: string): Transport {
           `room ${room}`,
           connection => host.connected(connection),
           connection => visit(lobby, connection, room, trusted),
-          () => {
-            if (!isStopped) cancelRetry = lobby.clock.after(retryMs, connect, false)
+          code => {
+            if (!isStopped && code !== 'final') cancelRetry = lobby.clock.after(retryMs, connect, false)
           },
         )
       connect()
@@ -83,7 +83,7 @@ function innerTransport(lobby: Lobby, room: string): Transport {
 type Accept = (connection: Connection) => ConnectionHandlers
 
 /** Connects a client and a server in this process. */
-function connectionPair(label: string, client: Accept, server: Accept, ended: () => void): void {
+function connectionPair(label: string, client: Accept, server: Accept, ended: (code: CloseCode) => void): void {
   const handlers: ConnectionHandlers[] = []
   let isOver = false
   const close = (reason: string, code: CloseCode = 'ended'): void =>
@@ -91,7 +91,7 @@ function connectionPair(label: string, client: Accept, server: Accept, ended: ()
       if (isOver) return
       isOver = true
       for (const each of handlers) each.closed(reason, code)
-      ended()
+      ended(code)
     })
   for (const [side, accept] of [server, client].entries()) {
     const send = (frame: Uint8Array): void => afterTurn(() => void (isOver || handlers[1 - side]?.frame(frame)))

@@ -1,228 +1,231 @@
 /**
  * Claims a room in an engine, and stores it there. A write resolves once it has been read back with no other claim before it.
  *
- * The stream is followed only while writes are coming, since following costs a connection or queries. Left out: its content
- * (`room-log.ts`).
+ * The owner keeps all records in memory. If the engine loses data, the owner claims the room again and writes them back.
+ * `room-log.ts` has the content of the stream.
  */
 
 import { show } from '../core/base/error'
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import type { EnginePosition, RelayEngine } from '../store/engine-adapter'
-import type { Clock } from '../store/platform'
-import {
-  applyEntry,
-  decodeEntry,
-  decodeSnapshot,
-  emptyLog,
-  encodeEntry,
-  encodeSnapshot,
-  entriesOf,
-  type LogEntry,
-  type LogState,
-  type Owner,
-} from './room-log'
+import { type RecordChange, StorageError } from '../store/adapter'
+import { cannotOpen, type LogReader, type LogSource, loadMs, openLog } from './log-reader'
+import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
+import { encodeEntry, encodeSnapshot, entriesOf, type LogEntry, type Owner } from './room-log'
+import type { RoomSession } from './saved-storage'
+import { ignore, sleep, within } from './waiting'
 
 /** What a claim needs. */
-export interface Claim {
-  readonly engine: RelayEngine
-  readonly stream: string
-  readonly clock: Clock
-  readonly self: Owner
-  /** The key of an owner that could not be reached, or empty. */
+export interface Claim extends LogSource {
+  /** Returns the key and address for the next claim. */
+  readonly next: () => Owner
+  /** The key of an owner that is known to have gone, or empty. */
   readonly replaces: string
+  /** Resolves to true once an owner has handed the room over or is dead, and to false if it keeps the room. */
+  readonly mayReplace: (owner: Owner) => Promise<boolean>
+  /** The highest revision that the room is known to have had. */
+  readonly revision: number
+  /** Called for each claim that wins, with the owner that it has replaced. */
+  readonly won: (self: Owner, before: Owner | undefined) => void
   /** Called when this process finds that it no longer has the room. */
   readonly lost: (why: Error) => void
+  /** Called once, when the session has closed. */
+  readonly closed: (records: Records) => void
   readonly onError: (error: unknown) => void
 }
 
-/** How long a message may take, and how long a snapshot, or all that follows it. */
+/** How long a message may take. */
 const messageMs = 5000
-const loadMs = 60_000
 const retryMs = 250
-/** How long a stream is followed after a write. */
-const lingerMs = 5000
 /** A snapshot is due after so many messages, or so many bytes and at least its own size. */
 const snapshotMessages = 500
 const snapshotBytes = 256 * 1024
+/** How many owners in a row are replaced. */
+const attemptsMax = 5
+
+/** A claim that has won. */
+interface Won {
+  readonly log: LogReader
+  readonly self: Owner
+  readonly before: Owner | undefined
+}
 
 /**
- * Resolves to the storage of a room if the claim wins, and otherwise to its owner.
+ * Resolves to the session of a room if the claim wins, and otherwise to its owner.
  *
  * @throws StorageError when the engine fails, and `DecodeError` when it holds something else.
  */
-export async function claimRoom(claim: Claim): Promise<Storage | Owner> {
-  const { engine, stream, self, replaces } = claim
-  const failure = (reason: string) =>
-    new StorageError('failed', `${engine.label} cannot open ${show(stream)}: ${reason}`)
-  const snapshot = await engine.loadSnapshot(stream, { deadlineMs: loadMs })
-  if (snapshot.kind !== 'ok') throw failure(snapshot.reason)
-  const log = logReader(claim, snapshot.value)
+export async function claimRoom(claim: Claim): Promise<RoomSession | Owner> {
+  const won = await win(claim, claim.replaces, claim.mayReplace)
+  return 'log' in won ? logSession(claim, won) : won
+}
+
+async function win(
+  claim: Claim,
+  first: string,
+  mayReplace: (owner: Owner, log: LogReader) => Promise<boolean>,
+): Promise<Won | Owner> {
+  const { engine, stream } = claim
+  const log = await openLog(claim)
   try {
-    const sent = await engine.publish(stream, encodeEntry({ kind: 'claim', ...self, replaces }), {
-      deadlineMs: messageMs,
-    })
-    if (sent.kind !== 'ok') throw failure(sent.reason)
-    if (!(await log.until(() => log.winner !== undefined, loadMs)))
-      throw log.problem ?? failure('the claim was not read back.')
-    if (log.winner?.key === self.key) return logStorage(claim, log)
-    log.stop()
-    return log.winner as Owner
+    for (let [attempt, replaces] = [0, first]; attempt < attemptsMax; attempt++) {
+      const self = claim.next()
+      let result: { readonly winner: Owner; readonly before: Owner | undefined } | undefined
+      log.onEntry = ({ kind, key }, before) => {
+        if (kind === 'claim' && key === self.key) result ??= { winner: log.state.owner as Owner, before }
+        if (result?.winner.key === self.key && log.state.owner?.key !== self.key) throw takenOver(stream)
+      }
+      const entry = encodeEntry({ kind: 'claim', ...self, replaces })
+      const sent = await engine.publish(stream, entry, { deadlineMs: messageMs })
+      if (sent.kind !== 'ok') throw cannotOpen(claim, sent.reason)
+      await log.until(() => result !== undefined, loadMs)
+      if (result === undefined || log.problem) throw log.problem ?? cannotOpen(claim, 'the claim was not read back.')
+      if (result.winner.key === self.key) return { log, self, before: result.before }
+      if (!(await mayReplace(result.winner, log))) {
+        log.stop()
+        return result.winner
+      }
+      replaces = result.winner.key
+    }
+    throw cannotOpen(claim, 'other processes keep claiming it.')
   } catch (error) {
     log.stop()
     throw error
   }
 }
 
-/** Reads a stream. */
-interface LogReader {
-  readonly state: LogState
-  /** The owner right after this process's claim; undefined until that has been read. */
-  winner: Owner | undefined
-  /** Why the stream cannot be read on. */
-  problem: Error | undefined
-  /** Reads until `isDone`. Resolves to false after `ms`, or when there is a problem. One call at a time. */
-  readonly until: (isDone: () => boolean, ms: number) => Promise<boolean>
-  /** Saves a snapshot if one is due. */
-  readonly trim: () => void
-  readonly stop: () => void
-}
+const takenOver = (stream: string): StorageError =>
+  new StorageError('locked', `Another process has taken over ${show(stream)}.`)
 
-function logReader(
-  { engine, stream, clock, self, lost }: Claim,
-  snapshot: { readonly bytes: Uint8Array; readonly upTo: EnginePosition } | undefined,
-): LogReader {
-  const state = snapshot === undefined ? emptyLog() : decodeSnapshot(snapshot.bytes)
-  let position = snapshot?.upTo
-  let [messages, bytes, lastSize] = [0, 0, snapshot?.bytes.length ?? 0]
-  let following: Promise<() => void> | undefined
-  let cancelLinger = (): void => {}
-  let look = (): void => {}
-
-  function unfollow(): void {
-    cancelLinger()
-    void following?.then(end => end())
-    following = undefined
-  }
-
-  function fail(problem: Error): void {
-    const wasOwner = log.problem === undefined && log.winner?.key === self.key
-    log.stop()
-    log.problem = problem
-    look()
-    if (wasOwner) lost(problem)
-  }
-
-  function read(message: Uint8Array, at: EnginePosition): void {
-    const entry = decodeEntry(message)
-    applyEntry(state, entry)
-    ;[position, messages, bytes] = [at, messages + 1, bytes + message.length]
-    if (entry.kind === 'claim' && entry.key === self.key) log.winner ??= state.owner
-    if (log.winner?.key === self.key && state.owner?.key !== self.key)
-      throw new StorageError('locked', `Another process has taken over ${show(stream)}.`)
-  }
-
-  function follow(): void {
-    // An engine may deliver messages until its subscription has been ended.
-    const ifCurrent = (run: () => void): void => {
-      try {
-        if (following === mine) run()
-      } catch (error) {
-        fail(error as Error)
-      }
-      look()
-    }
-    const gap = new StorageError(
-      'failed',
-      `${engine.label} has lost the messages of ${show(stream)} that this process read last.`,
-    )
-    const mine: Promise<() => void> = Promise.resolve().then(() =>
-      engine.follow(stream, position, {
-        message: (message, at) => ifCurrent(() => read(message, at)),
-        gap: () => ifCurrent(() => fail(gap)),
-        connected() {},
-      }),
-    )
-    following = mine
-  }
-
-  const log: LogReader = {
-    state,
-    winner: undefined,
-    problem: undefined,
-    until: (isDone, ms) =>
-      new Promise(resolve => {
-        const end = (result: boolean): void => {
-          cancel()
-          look = () => {}
-          if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
-          resolve(result)
-        }
-        const cancel = clock.after(ms, () => end(false), true)
-        look = () => void (log.problem !== undefined ? end(false) : isDone() && end(true))
-        cancelLinger()
-        if (following === undefined && log.problem === undefined) follow()
-        look()
-      }),
-    trim() {
-      // A snapshot names this process as the owner, and holds no parts of a write.
-      if (log.problem !== undefined || state.parts.length > 0) return
-      if (position === undefined || (messages < snapshotMessages && bytes < Math.max(snapshotBytes, lastSize))) return
-      const next = { bytes: encodeSnapshot(state, self), upTo: position }
-      ;[messages, bytes, lastSize] = [0, 0, next.bytes.length]
-      // If it fails, the stream is longer until the next one.
-      void engine.saveSnapshot(stream, next, { deadlineMs: loadMs })
-    },
-    stop() {
-      unfollow()
-      log.problem ??= new StorageError('closed', `The storage ${show(stream)} is closed.`)
-      look()
-    },
-  }
-  return log
-}
-
-function logStorage({ engine, stream, self, onError }: Claim, log: LogReader): Storage {
-  const { state } = log
+function logSession(claim: Claim, first: Won): RoomSession {
+  const { engine, stream, clock, onError } = claim
+  let { log, self } = first
+  /** The records while they are written back. */
+  let copy: Records | undefined
+  /** Why this session cannot write any more. */
+  let failure: Error | undefined
   let last = Promise.resolve()
+  let closing: Promise<void> | undefined
+
+  function adopt(won: Won): void {
+    ;({ log, self } = won)
+    // An empty write repairs a gap that appears between two writes.
+    log.onProblem = problem => (log.hasGap ? void session.write([]).catch(ignore) : lose(problem))
+    claim.won(self, won.before)
+  }
+
+  function lose(why: Error): void {
+    if (failure !== undefined) return
+    failure = why
+    claim.lost(why)
+  }
+
+  const release = ({ key }: Owner): Promise<unknown> =>
+    engine.publish(stream, encodeEntry({ kind: 'release', key }), { deadlineMs: messageMs })
 
   /** Repeats an entry until it has been read back. Its number keeps it from counting twice. */
   async function append(entry: Extract<LogEntry, { kind: 'write' }>): Promise<void> {
-    const isRead = (): boolean => state.number >= entry.number
+    const isRead = (): boolean => log.state.number >= entry.number
     for (let attempt = 0; log.problem === undefined; attempt++) {
       const sent = await engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
       if (await log.until(isRead, sent.kind === 'ok' ? messageMs : retryMs)) return
-      if (attempt === 0 && sent.kind !== 'ok')
-        onError(
-          new StorageError('failed', `${engine.label} did not accept a write, which will be retried: ${sent.reason}`),
-        )
+      if (attempt > 0 || log.problem !== undefined) continue
+      const reason = sent.kind === 'ok' ? `It was not read back within ${messageMs} ms.` : sent.reason
+      onError(new StorageError('failed', `${engine.label} did not accept a write, which will be retried: ${reason}`))
     }
     throw log.problem
   }
 
-  async function write(changes: readonly RecordChange[]): Promise<void> {
-    for (const entry of entriesOf(self.key, state.number, changes, engine.messageBytesMax)) await append(entry)
-    log.trim()
+  async function appendAll(changes: readonly RecordChange[]): Promise<void> {
+    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry)
   }
 
-  const session: StorageSession = {
-    records: state.records,
+  /** A gap also follows from a takeover and two snapshots. The new owner then has at least this revision. */
+  async function writeBack(records: Records): Promise<void> {
+    const isOlder = ({ state }: LogReader): boolean => revisionIn(state.records) < revisionIn(records)
+    const won = await win(claim, self.key, async (_, found) => isOlder(found))
+    if (!('log' in won)) return lose(takenOver(stream))
+    if (failure !== undefined || !(isOlder(won.log) || won.before?.key === self.key)) {
+      won.log.stop()
+      await release(won.self)
+      return lose(takenOver(stream))
+    }
+    onError(
+      new StorageError('damaged', `${engine.label} has lost data of ${show(stream)}. It is written again from memory.`),
+    )
+    adopt(won)
+    await appendAll(replacing(log.state.records.keys(), records))
+  }
+
+  async function write(changes: readonly RecordChange[]): Promise<void> {
+    while (failure === undefined) {
+      try {
+        if (log.hasGap) {
+          copy ??= log.state.records
+          await writeBack(copy)
+        }
+        if (failure !== undefined) break
+        copy = undefined
+        const revision = revisionRecord(Math.max(revisionIn(log.state.records), claim.revision) + 1)
+        await appendAll(changes.length === 0 ? [] : [...changes.filter(({ key }) => key !== revisionKey), revision])
+        return trim()
+      } catch (error) {
+        if (!log.hasGap) throw error
+        await sleep(clock, retryMs)
+      }
+    }
+    throw failure
+  }
+
+  /** A snapshot names this process as the owner, and holds no parts of a write. */
+  function snapshot(): ReturnType<typeof engine.saveSnapshot> | undefined {
+    const { problem, state, position } = log
+    if (problem !== undefined || state.parts.length > 0 || position === undefined) return undefined
+    const bytes = encodeSnapshot(state, self)
+    log.tail = { messages: 0, bytes: 0, snapshotBytes: bytes.length }
+    return engine.saveSnapshot(stream, { bytes, upTo: position }, { deadlineMs: loadMs })
+  }
+
+  /** If it fails, the stream is longer until the next snapshot. */
+  function trim(): void {
+    const { tail } = log
+    if (tail.messages >= snapshotMessages || tail.bytes >= Math.max(snapshotBytes, tail.snapshotBytes)) void snapshot()
+  }
+
+  async function close(): Promise<void> {
+    // This is the last chance to notice that the engine has lost the room.
+    const verified = session.write([]).catch(ignore)
+    await within(clock, messageMs, verified)
+    if (copy !== undefined && !log.hasGap) await within(clock, loadMs, verified)
+    const isOwner = failure === undefined
+    failure ??= new StorageError('closed', `The storage ${show(stream)} is closed.`)
+    log.stop()
+    if (isOwner) await release(self)
+    claim.closed(copy ?? log.state.records)
+  }
+
+  const session: RoomSession = {
+    get records() {
+      return copy ?? log.state.records
+    },
     damaged: [],
+    isLive: true,
     write(changes) {
       last = last.then(() => write(changes))
       return last
     },
-    async close() {
-      if (log.problem !== undefined) return
-      log.trim()
-      log.stop()
-      await engine.publish(stream, encodeEntry({ kind: 'release', key: self.key }), { deadlineMs: messageMs })
+    // An engine keeps the messages since the snapshot before the last one.
+    async purge() {
+      for (const _ of [1, 2]) {
+        await session.write([])
+        const saved = await snapshot()
+        if (saved?.kind !== 'ok')
+          throw new StorageError(
+            'failed',
+            `${engine.label} still has old data of ${show(stream)}: ${saved?.reason ?? log.problem?.message}`,
+          )
+      }
     },
+    close: () => (closing ??= close()),
   }
-  return {
-    label: engine.label,
-    async open() {
-      if (log.problem !== undefined) throw log.problem
-      return session
-    },
-  }
+  adopt(first)
+  return session
 }

@@ -1,16 +1,16 @@
-/** The options of a room server, and their validation. */
+/** The options of a room server. `check-options.ts` validates them. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
-import { type Duration, duration } from '../core/base/duration'
-import { invariant, show } from '../core/base/error'
-import { checkValue } from '../core/codec/check-value'
+import type { Duration } from '../core/base/duration'
 import type { Storage } from '../store/adapter'
 import type { Permissions, Refusal } from '../store/connections/grant'
 import type { RelayEngine } from '../store/engine-adapter'
-import { checkEngines, checkOptions, type StoreOptions } from '../store/options'
+import type { StoreOptions } from '../store/options'
 import type { Rules } from '../store/rule-check'
 import type { Store } from '../store/store'
+import type { Feed } from './feeds/feed'
+import type { RateLimits } from './rate-limits'
 
 /** A client's request to join a room. None of it is verified yet: that is the job of `authorize`. */
 export interface RoomRequest {
@@ -55,11 +55,23 @@ export interface ClientFilter {
   readonly user?: unknown
 }
 
+/**
+ * The memory that a whole server may use. Beyond it, clients are refused and retry.
+ *
+ * @see docs/deployment.md#limit-clients
+ */
+export interface RoomsBudget {
+  /** The bytes of all open rooms, as `limits.storeBytesMax` counts them. Default: 3/8 of the heap limit. */
+  readonly memoryBytesMax?: number
+  /** The bytes of unfinished messages and unsent output on all connections. Default: 1/8 of the heap limit. */
+  readonly bufferBytesMax?: number
+}
+
 /** The options that are passed unchanged to the store of each room. */
-const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
+export const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
 
 /**
- * Options of `rooms`. Only `port` or `server` is required.
+ * The basic options of `rooms`. Only `port` or `server` is required. `RoomServerOptions` has all.
  *
  * Each room's store receives `replica`, `sync`, `connections`, `limits` and `observer`. It is the only member of its room, and its
  * default name is `server`.
@@ -102,7 +114,7 @@ export interface RoomsOptions<S = unknown, User = unknown>
   /**
    * The engine that stores the rooms and shares them between processes: `redisRelay`, `natsRelay` or `postgresRelay`.
    *
-   * @see docs/rooms.md#several-processes
+   * @see docs/deployment.md#with-an-engine
    */
   readonly engine?: RelayEngine
   /**
@@ -119,7 +131,11 @@ export interface RoomsOptions<S = unknown, User = unknown>
    * Use the store that it receives: `server.open` would wait for this hook.
    */
   readonly onOpen?: (event: RoomEvent<S>) => unknown
-  /** Called after each batch of changes, except for changes to weak fields. */
+  /**
+   * Called after changes, except for those to weak fields. The calls of a room never overlap, so one may cover several batches.
+   *
+   * A call that fails is retried five times within eight seconds. For a copy that survives crashes, use `feeds`.
+   */
   readonly onChange?: (change: RoomChange<S>) => unknown
   /** Called after a room is closed. Its store can still be read and exported. */
   readonly onClose?: (event: RoomEvent<S>) => unknown
@@ -129,91 +145,40 @@ export interface RoomsOptions<S = unknown, User = unknown>
   readonly onError?: (error: unknown, room?: string) => void
 }
 
-const hooks = [
-  'exists',
-  'authorize',
-  'storage',
-  'load',
-  'save',
-  'onOpen',
-  'onChange',
-  'onClose',
-  'onRefused',
-  'onError',
-] as const
-const known: readonly (keyof RoomsOptions)[] = [
-  ...(['port', 'host', 'server', 'path', 'allowedOrigins', 'isOriginAllowed'] as const),
-  ...(['bufferedBytesMax', 'connectionsMax', 'requestMs', 'rules', 'saveAfter', 'engine', 'address', 'idle'] as const),
-  ...hooks,
-  ...storeOptions,
-]
-
-/** Returns the options that are passed on to the store of each room. */
-export function storeOptionsOf(options: RoomsOptions): StoreOptions {
-  return Object.fromEntries(
-    [...storeOptions, 'rules' as const].flatMap(name => (options[name] ? [[name, options[name]]] : [])),
-  )
+/**
+ * Options of `rooms`, including those for deploys, limits and feeds.
+ *
+ * @see docs/deployment.md
+ */
+export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<RoomsOptions<S, User>, 'save'> {
+  /**
+   * Stores the bytes of a whole room, as an alternative to `storage`. It is retried until it succeeds.
+   *
+   * Throw unless `revision` is higher than the stored one. The room then loads what another process has saved, and merges it.
+   *
+   * @see docs/deployment.md#with-load-and-save
+   */
+  readonly save?: (room: string, bytes: Uint8Array, revision: number) => unknown
+  /** Deletes what `save` has stored under a name. `server.delete` needs it. */
+  readonly remove?: (room: string) => unknown
+  /** Returns all names that `storage` or `save` has stored, for `server.list`. Names with a `~` are ignored. */
+  readonly list?: () => Iterable<string> | Promise<Iterable<string>>
+  /**
+   * The version of your application, such as its commit. A later process with another version takes rooms over from earlier ones.
+   *
+   * Default: processes compare only their schemas, their feeds and the source text of their rules.
+   */
+  readonly version?: string
+  /** Limits on the memory of the whole server. */
+  readonly budget?: RoomsBudget
+  /** Limits on the messages and bytes per second of each user and each room. */
+  readonly rateLimits?: RateLimits
+  /**
+   * Copies of the changed rows of all rooms in other systems, by name.
+   *
+   * @see docs/feeds.md
+   */
+  readonly feeds?: { readonly [name: string]: Feed<S> }
+  /** The time that `close` and a handover wait for saves, hooks and feeds. Default: 20 s. */
+  readonly closeDeadline?: Duration
 }
-
-/** @throws InvariantError `argument`, also for a misspelt option: that could leave a server without `authorize`. */
-export function checkRoomsOptions(options: RoomsOptions): void {
-  const check = (fact: boolean, message: string): void => invariant(fact, 'argument', () => `rooms: ${message}`)
-  check(
-    typeof options === 'object' && options !== null,
-    `expected options such as { port: 8080 }, got ${show(options)}.`,
-  )
-  for (const name of Object.keys(options) as (keyof RoomsOptions)[])
-    check(known.includes(name), `there is no option ${show(name)}. The options are ${known.join(', ')}.`)
-  for (const name of hooks)
-    check(
-      options[name] === undefined || typeof options[name] === 'function',
-      `${name} must be a function, got ${show(options[name])}.`,
-    )
-  const { path = '', storage, load, save, engine, address, idle = 0, saveAfter = 0 } = options
-  check(typeof path === 'string' && /^(\/[^?#]*)?$/.test(path), `path must look like "/rooms", got ${show(path)}.`)
-  check(!load === !save, 'load and save belong together. Pass both.')
-  check(
-    [storage, save, engine].filter(Boolean).length <= 1,
-    'storage, save and engine are alternatives. Pass only one.',
-  )
-  check(
-    engine === undefined || engine?.capability === 'relay',
-    'engine must come from redisRelay, natsRelay or postgresRelay.',
-  )
-  check(
-    address === undefined || (/^wss?:\/\/[^/]+\/?$/.test(address) && URL.canParse(address)),
-    `address must look like "ws://10.0.0.5:8080", without a path, got ${show(address)}.`,
-  )
-  for (const time of [idle, saveAfter]) duration(time)
-  const ofStores = storeOptionsOf(options)
-  checkOptions(ofStores)
-  checkEngines(ofStores)
-}
-
-/** What the name of a room may be. It is safe as a file name, and as a key in a database. */
-export const roomNameForm = 'A room name has 1 to 128 letters, digits, "_", "-" and ".", and no "." at either end'
-
-export function isRoomName(name: unknown): boolean {
-  return typeof name === 'string' && /^(?!\.)[\w.-]{1,128}(?<!\.)$/.test(name)
-}
-
-/** @throws InvariantError `argument` */
-export function checkRoomName(name: unknown): void {
-  invariant(isRoomName(name), 'argument', () => `${roomNameForm}, got ${show(name)}.`)
-}
-
-/** Returns a filter as plain data. @throws InvariantError `argument` */
-export function checkedFilter(given: ClientFilter): ClientFilter {
-  const keys = typeof given === 'object' && given !== null ? Object.keys(given) : ['']
-  invariant(
-    keys.every(key => key === 'room' || key === 'user'),
-    'argument',
-    () => {
-      return `reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ${show(given)}.`
-    },
-  )
-  return checkValue(given)
-}
-
-/** Ends the name of the room that holds the versions of another. No client can name it. */
-export const versionsSuffix = '~versions'

@@ -8,6 +8,8 @@
 import { DecodeError } from '../core/codec/decode-error'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../node/wire/blobs'
 import type { RecordChange } from '../store/adapter'
+import { textRecord } from '../store/disk'
+import { generationMark, roomKey } from '../store/own-room'
 
 /** The records of a room, by key. */
 export type Records = Map<string, Uint8Array>
@@ -31,7 +33,7 @@ export function readChanges(from: BlobReader): readonly RecordChange[] {
   return changes
 }
 
-export const changesOf = (records: Records): readonly RecordChange[] =>
+export const changesOf = (records: ReadonlyMap<string, Uint8Array>): readonly RecordChange[] =>
   Array.from(records, ([key, value]) => ({ key, value }))
 
 /** Returns `records` with the changes applied. */
@@ -43,10 +45,40 @@ export function applyChanges(records: Records, changes: readonly RecordChange[])
   return records
 }
 
+/** Returns the changes that turn a storage with some keys into one with these records. */
+export function replacing(keys: Iterable<string>, records: ReadonlyMap<string, Uint8Array>): readonly RecordChange[] {
+  const removed = [...keys].filter(key => !records.has(key))
+  return [...removed.map(key => ({ key, value: undefined })), ...changesOf(records)]
+}
+
+function textOf(records: ReadonlyMap<string, Uint8Array>, key: string): string | undefined {
+  const bytes = records.get(key)
+  return bytes && Buffer.from(bytes).toString()
+}
+
+/** The record that counts the saves of a room, or its writes in an engine. */
+export const revisionKey = 'revision'
+
+export const revisionIn = (records: ReadonlyMap<string, Uint8Array>): number =>
+  Number(textOf(records, revisionKey) ?? 0)
+
+export const revisionRecord = (revision: number): RecordChange => textRecord(revisionKey, String(revision))
+
+/** Returns the name of a room with its generation, as its clients remember it. */
+export const identityIn = (records: ReadonlyMap<string, Uint8Array>): string | undefined => textOf(records, roomKey)
+
+/** Returns true if a room was never saved, or is deleted. */
+export const isEmpty = (records: ReadonlyMap<string, Uint8Array>): boolean =>
+  [...records.keys()].every(key => key === roomKey || key === revisionKey)
+
+/** A deleted room leaves a tombstone: its name with a new generation, and nothing else. */
+export const isTombstone = (records: ReadonlyMap<string, Uint8Array>): boolean =>
+  identityIn(records)?.includes(generationMark) === true && isEmpty(records)
+
 const header = [0x4d, 0x52, 1]
 const mark = 0x4d52
 
-export function encodeRoom(records: Records): Uint8Array {
+export function encodeRoom(records: ReadonlyMap<string, Uint8Array>): Uint8Array {
   const body = checked(mark, to => writeChanges(to, changesOf(records)))
   const bytes = new Uint8Array(header.length + body.length)
   bytes.set(header)

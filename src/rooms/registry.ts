@@ -6,11 +6,16 @@
 
 import { InvariantError } from '../core/base/error'
 import type { Clock } from '../store/platform'
+import { ignore } from './waiting'
 
 /** What the registry needs of a room. */
 export interface Closable {
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */
   readonly save: () => Promise<boolean>
+  /** Resolves once its hooks and feeds have nothing more to do. They can still hold the room meanwhile. */
+  readonly settle?: () => Promise<unknown>
+  /** Stops the input of its clients, and then saves and settles it within a deadline. */
+  readonly drain?: () => Promise<void>
   /** Never rejects. */
   readonly close: () => Promise<void>
 }
@@ -18,26 +23,40 @@ export interface Closable {
 /** A room and its users. */
 export interface Held<Room> {
   readonly room: Room
-  /** Call it once for each `hold`. */
-  readonly release: () => void
-  /** Closes it although it has users. */
+  /** Call it once for each `hold`. With `isDone`, a room without other users does not stay open for the idle time. */
+  readonly release: (isDone?: boolean) => void
+  /** Closes it at once, although it has users. */
   readonly evict: () => Promise<void>
+}
+
+/** The user for whom a room is opened. */
+export interface Opener {
+  readonly isClient?: boolean
+  /** True if the room must be in this process. Its owner then hands it over. */
+  readonly isForced?: boolean
+  /** The room and generation that its data belongs to. Another deleted room is not created again for it. */
+  readonly identity?: string | undefined
 }
 
 export interface Registry<Room> {
   /** Opens a room if it is not open, and keeps it open until `release`. */
-  readonly hold: (name: string) => Promise<Held<Room>>
+  readonly hold: (name: string, opener?: Opener) => Promise<Held<Room>>
   /** The rooms that are open. */
   readonly all: () => readonly (readonly [name: string, held: Held<Room>])[]
-  /** Returns a room once its opening has ended; undefined if it is not open. */
-  readonly find: (name: string) => Promise<Held<Room> | undefined>
-  readonly isClosed: () => boolean
+  /** Drains and closes a room, if it is open. */
+  readonly retire: (name: string) => Promise<void>
+  /** Runs `work` while nobody can open or close a room. It receives the room if that is open. */
+  readonly reading: <T>(name: string, work: (room: Room | undefined) => Promise<T>) => Promise<T>
+  /** Closes a room, and runs `work` before anybody can open it again. */
+  readonly alone: <T>(name: string, work: () => Promise<T>) => Promise<T>
+  /** Closes the rooms without users now. */
+  readonly closeUnused: () => void
   readonly close: () => Promise<void>
 }
 
 /** How rooms are opened and closed. */
 export interface RegistryOptions<Room> {
-  readonly open: (name: string, evict: () => void) => Promise<Room>
+  readonly open: (name: string, evict: () => void, opener: Opener) => Promise<Room>
   readonly idleMs: number
   readonly clock: Clock
 }
@@ -47,26 +66,56 @@ const retryMs = 1000
 
 export function registry<Room extends Closable>(options: RegistryOptions<Room>): Registry<Room> {
   const entries = new Map<string, Entry<Room>>()
+  /** The end of the last work on each name that must have the room to itself. */
+  const locks = new Map<string, Promise<void>>()
   let isClosed = false
+
+  function checkOpen(): void {
+    if (isClosed) throw new InvariantError('closed', 'This room server is closed.')
+  }
+
+  async function locked<T>(name: string, work: () => Promise<T>): Promise<T> {
+    checkOpen()
+    const result = Promise.resolve(locks.get(name)).then(work)
+    const end: Promise<void> = result.then(ignore, ignore).then(() => {
+      if (locks.get(name) === end) locks.delete(name)
+    })
+    locks.set(name, end)
+    return result
+  }
+
   return {
-    async hold(name) {
+    async hold(name, opener = {}) {
       for (;;) {
-        if (isClosed) throw new InvariantError('closed', 'This room server is closed.')
-        const entry = entries.get(name) ?? new Entry(name, entries, options)
-        if (entry.closing !== undefined) await entry.closing
+        checkOpen()
+        const found = entries.get(name)
+        const busy = found === undefined ? locks.get(name) : found.closing
+        const entry = busy ? undefined : (found ?? new Entry(name, entries, options, opener))
+        if (entry === undefined) await busy
         else if (await entry.hold()) return entry
       }
     },
     all: () => [...entries].filter(([, entry]) => entry.room !== undefined),
-    async find(name) {
-      const entry = entries.get(name)
-      await entry?.opening?.catch(() => {})
-      return entry?.room === undefined ? undefined : entry
+    retire: async name => entries.get(name)?.retire(),
+    reading: (name, work) =>
+      locked(name, async () => {
+        const entry = entries.get(name)
+        const isOpen = entry !== undefined && entry.closing === undefined && (await entry.hold().catch(() => false))
+        if (isOpen) return work(entry.room).finally(() => entry.release())
+        await entry?.closing
+        return work(undefined)
+      }),
+    alone: (name, work) =>
+      locked(name, async () => {
+        await entries.get(name)?.evict()
+        return work()
+      }),
+    closeUnused() {
+      for (const entry of entries.values()) entry.hurry()
     },
-    isClosed: () => isClosed,
     async close() {
       isClosed = true
-      await Promise.all(Array.from(entries.values(), entry => entry.evict()))
+      await Promise.all([...locks.values(), ...Array.from(entries.values(), entry => entry.retire())])
     },
   }
 }
@@ -74,19 +123,21 @@ export function registry<Room extends Closable>(options: RegistryOptions<Room>):
 class Entry<Room extends Closable> implements Held<Room> {
   /** Undefined until it is open. */
   room = undefined as unknown as Room
-  opening: Promise<void> | undefined
   closing: Promise<void> | undefined = undefined
+  private opening: Promise<void> | undefined
   private users = 0
   /** Identifies the current time without users, and ends its timer. */
   private cancelIdle: (() => void) | undefined = undefined
+  private isHurried = false
 
   constructor(
     private readonly name: string,
     private readonly entries: Map<string, Entry<Room>>,
     private readonly options: RegistryOptions<Room>,
+    opener: Opener,
   ) {
     entries.set(name, this)
-    this.opening = this.open()
+    this.opening = this.open(opener)
   }
 
   /** Resolves to false if the room was evicted while it opened. */
@@ -97,8 +148,21 @@ class Entry<Room extends Closable> implements Held<Room> {
     return this.closing === undefined
   }
 
-  release(): void {
-    if (--this.users === 0 && this.closing === undefined) this.idle(this.options.idleMs)
+  release(isDone = false): void {
+    if (--this.users === 0 && this.closing === undefined) this.idle(isDone ? 0 : this.options.idleMs)
+  }
+
+  hurry(): void {
+    if (this.cancelIdle === undefined || this.isHurried) return
+    this.stopIdling()
+    this.isHurried = true
+    this.idle(0)
+  }
+
+  async retire(): Promise<void> {
+    await this.opening?.catch(ignore)
+    if (this.closing === undefined) await this.room?.drain?.()
+    await this.evict()
   }
 
   evict(): Promise<void> {
@@ -107,9 +171,9 @@ class Entry<Room extends Closable> implements Held<Room> {
     return this.closing
   }
 
-  private async open(): Promise<void> {
+  private async open(opener: Opener): Promise<void> {
     try {
-      this.room = await this.options.open(this.name, () => void this.evict())
+      this.room = await this.options.open(this.name, () => void this.evict(), opener)
       this.opening = undefined
     } catch (error) {
       this.entries.delete(this.name)
@@ -118,7 +182,7 @@ class Entry<Room extends Closable> implements Held<Room> {
   }
 
   private async close(): Promise<void> {
-    await this.opening?.catch(() => {})
+    await this.opening?.catch(ignore)
     await this.room?.close()
     if (this.entries.get(this.name) === this) this.entries.delete(this.name)
   }
@@ -126,6 +190,7 @@ class Entry<Room extends Closable> implements Held<Room> {
   private idle(ms: number): void {
     const closeIfUnused = async (): Promise<void> => {
       const isSaved = await this.room.save()
+      if (isSaved) await this.room.settle?.()
       if (this.cancelIdle !== cancel) return
       if (isSaved) await this.evict()
       else this.idle(Math.max(ms, retryMs))
@@ -137,5 +202,6 @@ class Entry<Room extends Closable> implements Held<Room> {
   private stopIdling(): void {
     this.cancelIdle?.()
     this.cancelIdle = undefined
+    this.isHurried = false
   }
 }

@@ -19,7 +19,7 @@ import {
 import type { RecordChange } from '../store/adapter'
 import { applyChanges, changesOf, type Records, readChanges, unlimited, writeChanges } from './records'
 
-/** A process that has a room. `key` is random, and known only to those who can read the engine. */
+/** A claim on a room. `key` is unique, and starts with the id of its process. */
 export interface Owner {
   readonly key: string
   readonly address: string

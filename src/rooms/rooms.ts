@@ -2,119 +2,45 @@
  * Assembles a server of rooms: the entrance, the lobby, the registry, and with an engine the cluster.
  */
 
-import type { WebSocketServerTransport } from '../adapters/transport/websocket-listener'
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
 import type { Schema } from '../guarantees/schema'
+import { type Storage, StorageError } from '../store/adapter'
 import type { CheckedSchema } from '../store/checked-schema'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
+import { rulesOf } from '../store/content-rules'
 import { features } from '../store/features'
+import type { RefusalCause, RoomsStatus } from '../store/observer'
 import { openWithParts } from '../store/open'
 import type { Plan } from '../store/plan'
 import { quietly, reportError, systemClock } from '../store/platform'
-import type { Store } from '../store/store'
 import { admit } from './admission'
-import { type Cluster, cluster } from './cluster'
+import { bufferBudget } from './buffer-budget'
+import { checkedFilter, checkRoomsOptions, storeOptionsOf } from './check-options'
+import { type Cluster, cluster } from './cluster/cluster'
+import { otherProcess } from './cluster/forward'
+import { startEngine } from './cluster/start'
 import { openEntrance } from './entrance'
-import {
-  type ClientFilter,
-  checkedFilter,
-  checkRoomName,
-  checkRoomsOptions,
-  type RoomsOptions,
-  storeOptionsOf,
-  versionsSuffix,
-} from './options'
+import { dueRooms } from './feeds/due'
+import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
+import { lanes as newLanes } from './hooks'
+import { openRoom, type RoomKind } from './local-room'
+import { management } from './manage'
+import { heapBytesMax, memoryBudget, memoryOf } from './memory-budget'
+import { nameSet, nameSetSchema } from './name-set'
+import { checkRoomName, deletedRoom, dueRoom, isRoomName, versionsSuffix } from './names'
+import type { ClientFilter, RoomServerOptions } from './options'
+import { limiter } from './rate-limits'
 import { type Registry, registry } from './registry'
-import { openRoom, type Room, type RoomKind } from './room'
+import type { Room } from './room'
+import type { ManagedRoomServer } from './server'
 import { serverStores } from './server-stores'
-import { storagesOf } from './storages'
-import { freeRemoved, type RoomVersions, roomVersions, versionsSchema } from './versions'
+import { noCounts, statusOf } from './status'
+import { backendOf } from './storages'
+import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
-
-/**
- * A running room server.
- *
- * @see docs/rooms.md
- */
-export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'> {
-  /**
-   * Opens a room on the server and resolves to its store. Closing that store saves your changes and releases the room.
-   *
-   * @example
-   * ```ts
-   * import { causal, text } from 'meldkit'
-   * import { rooms } from 'meldkit/rooms'
-   *
-   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
-   * const board = await server.open('board-7')
-   * board.note.change(note => note.insert(0, 'Hello'))
-   * await board.close()
-   * await server.close()
-   * ```
-   */
-  readonly open: (room: string) => Promise<Store<S>>
-  /**
-   * Returns the named versions of a room.
-   *
-   * @example
-   * ```ts
-   * import { causal, text } from 'meldkit'
-   * import { rooms } from 'meldkit/rooms'
-   *
-   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
-   * const draft = await server.versions('board-7').save('Draft')
-   * draft.name // => 'Draft'
-   * await server.close()
-   * ```
-   *
-   * @see docs/rooms.md#versions
-   */
-  readonly versions: (room: string) => RoomVersions<S>
-  /**
-   * Makes the matching clients reconnect, so that `authorize` runs again. Default: all clients.
-   *
-   * @example
-   * ```ts
-   * import { causal, text } from 'meldkit'
-   * import { rooms } from 'meldkit/rooms'
-   *
-   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
-   * await server.reauthorize({ user: { id: 'ann' } })
-   * await server.close()
-   * ```
-   */
-  readonly reauthorize: (filter?: ClientFilter) => Promise<void>
-  /**
-   * Returns the names of the rooms that are open in this process.
-   *
-   * @example
-   * ```ts
-   * import { causal, text } from 'meldkit'
-   * import { rooms } from 'meldkit/rooms'
-   *
-   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
-   * await server.open('board-7')
-   * server.openRooms() // => ['board-7']
-   * await server.close()
-   * ```
-   */
-  readonly openRooms: () => readonly string[]
-  /**
-   * Closes all connections, saves and closes all rooms, and closes the engine. Call it before the process ends.
-   *
-   * @example
-   * ```ts
-   * import { causal, text } from 'meldkit'
-   * import { rooms } from 'meldkit/rooms'
-   *
-   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
-   * await server.close()
-   * ```
-   */
-  readonly close: () => Promise<void>
-}
+import { within } from './waiting'
 
 /**
  * Starts a WebSocket server for many documents, with one store per room. A client selects its room by URL.
@@ -122,6 +48,7 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
  * Rooms are opened on demand, and saved and closed when idle.
  *
  * @throws InvariantError `argument` if an option or the schema is invalid.
+ * @throws StorageError if the engine refuses its credentials or its database.
  *
  * @example
  * ```ts
@@ -137,61 +64,166 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
  */
 export async function rooms<const S, User = unknown>(
   schema: CheckedSchema<S>,
-  options: RoomsOptions<NoInfer<S>, User>,
-): Promise<RoomServer<S>> {
-  checkRoomsOptions(options as RoomsOptions)
-  return serve(schema as Schema, { ...options } as RoomsOptions)
+  options: RoomServerOptions<NoInfer<S>, User>,
+): Promise<ManagedRoomServer<S>> {
+  checkRoomsOptions(options as RoomServerOptions)
+  return serve(schema as Schema, { ...options } as RoomServerOptions)
 }
 
-async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServer<S>> {
-  const { engine, exists, clock = systemClock, replica = 'server', connectionsMax = 10_000 } = options
-  const plan = await prepare(schema, replica)
-  const limits = { ...linkLimits, connectionsMax, ...options.connections }
+async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<ManagedRoomServer<S>> {
+  const { exists, clock = systemClock, replica = 'server', connectionsMax = 10_000, observer } = options
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
-  const { rules, ...common } = { ...storeOptionsOf(options), replica, members: [replica], connections: limits }
-  const documents: RoomKind = { ...options, schema, options: { ...common, ...(rules && { rules }) }, onError }
-  const shelves: RoomKind = { schema: versionsSchema(), options: common, onError, watch: freeRemoved }
-  const kindOf = (name: string): RoomKind => (name.endsWith(versionsSuffix) ? shelves : documents)
+  const plan = await prepare(schema, replica)
+  const [lanes, counts, own] = [newLanes(), noCounts(), backendOf(options, clock, onError)]
+  const feeds: FeedsHost = {
+    all: namedFeeds(options, plan),
+    schema,
+    clock,
+    lanes,
+    onError,
+    register: room => due.register(room),
+  }
+  const engine = await startEngine(options, onError)
+  let closesMs: number | undefined
+  const closeMs = (): number =>
+    closesMs === undefined ? duration(options.closeDeadline ?? '20s') : closesMs - clock.monotonicMs()
 
+  function refused(room: string, reason: string, cause: RefusalCause): void {
+    counts.refusals[cause]++
+    try {
+      options.onRefused?.({ room: escapeControls(room), reason: escapeControls(reason) })
+    } catch (error) {
+      onError(error, room)
+    }
+  }
+
+  // 1. What each room gets.
+  const memory = memoryOf(options)
+  const budget = memoryBudget({
+    bytesMax: memory.bytesMax,
+    clock,
+    keptBytes: own.bytes ?? (() => 0),
+    closeUnused: () => open.closeUnused(),
+  })
+  const limits = { ...linkLimits, connectionsMax, ...options.connections }
+  const { rules = rulesOf({}, {}), ...given } = storeOptionsOf(options)
+  const common = { ...given, ...memory.options, replica, members: [replica], connections: limits }
+  const shared = { clock, lanes, budget, closeMs, onError, refused }
+  const documents: RoomKind = {
+    ...{ ...options, ...shared, schema, feeds },
+    options: { ...common, rules: { ...rules, checkGrowth: budget.checkGrowth } },
+    revived: async room => deleted?.remove(room, true),
+  }
+  const shelves: RoomKind = { ...shared, schema: versionsSchema(), options: common, watch: freeRemoved }
+  const lists: RoomKind = { ...shared, schema: nameSetSchema(), options: common }
+  const kindOf = (name: string): RoomKind =>
+    isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? shelves : lists
+
+  // 2. The open rooms, and the way of a client to them.
   let processes: Cluster | undefined
-  const storageOf = storagesOf(options, clock, onError)
   const open: Registry<Room> = registry({
     clock,
     idleMs: duration(options.idle ?? '30s'),
-    open: async (name, evict) => processes?.open(name, evict) ?? openRoom(kindOf(name), name, await storageOf(name)),
+    async open(name, evict, opener) {
+      const found = processes === undefined ? own.storage(name) : await processes.open(name, evict, opener.isForced)
+      return 'connect' in found && processes ? found : openRoom(kindOf(name), name, found as Storage, opener, evict)
+    },
   })
   const lobby: Lobby = {
-    ...{ clock, limits, onError, registry: open, visits: new Set(), strangers: new Strangers(limits.handshakesMax) },
+    ...{ clock, limits, onError, refused, budget, counts, registry: open, visits: new Set(), isClosing: false },
+    strangers: new Strangers(limits.handshakesMax),
+    limiter: limiter(options.rateLimits ?? {}, clock),
     exists: async room => exists === undefined || Boolean(await exists(room)),
     admit: request => admit(options.authorize, request, plan),
-    refused(room, reason) {
-      try {
-        options.onRefused?.({ room: escapeControls(room), reason: escapeControls(reason) })
-      } catch (error) {
-        onError(error, room)
-      }
-    },
+    received: bufferBudget({
+      bytesMax: options.budget?.bufferBytesMax ?? heapBytesMax() / 8,
+      clock,
+      holdings: () => open.all().map(([name, { room }]) => [name, room.holdings()]),
+      refuse(room, connection, reason) {
+        refused(room, reason, 'memory')
+        connection.close(reason, 'refused')
+      },
+    }),
   }
   const reauthorizeHere = (filter: ClientFilter): void => {
     for (const each of [...lobby.visits]) each.reauthorize(filter)
   }
-  const entrance = await openEntrance(options, lobby, (room, key) => processes?.owns(room, key) ?? false)
-  if (engine !== undefined)
+  const entrance = await openEntrance(options, lobby, plan, (room, request) =>
+    processes ? processes.screen(room, request) : otherProcess,
+  )
+  const tookOver = (): void => void counts.takeovers++
+  if (engine)
     processes = cluster({
-      ...{ engine, clock, reauthorizeHere, onError, path: entrance.path, address: entrance.url, registry: open },
-      openHere: (name, storage, key) => openRoom(kindOf(name), name, storage, key),
+      options,
+      plan,
+      clock,
+      entrance,
+      reauthorizeHere,
+      tookOver,
+      onError,
+      engine: engine.relay,
+      retire: open.retire,
     })
-  const stores = serverStores(lobby, kindOf, engine !== undefined)
+
+  // 3. What the server itself does with rooms.
+  const backend = processes ?? own
+  const stores = serverStores(lobby, kindOf, processes !== undefined)
+  const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)
+  const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
+  const due = dueRooms({ entries, clock, lanes, onError, processes, registry: open })
+  const openRooms = (): string[] =>
+    open.all().flatMap(([name, { room }]) => (room.opened && isRoomName(name) ? [name] : []))
+  const status = (): RoomsStatus => statusOf(lobby, processes?.problem(), due.waiting())
+  const unobserve = observer?.served?.(status)
 
   let closing: Promise<void> | undefined
   async function close(): Promise<void> {
-    await stores.close()
-    await Promise.all([open.close(), entrance.stop()])
+    closesMs = clock.monotonicMs() + closeMs()
+    lobby.isClosing = true
+    due.stop()
+    await Promise.all([processes?.beginClosing(), stores.close()])
+    // Hooks can still open rooms, and feeds need their list until they are done.
+    await Promise.all(open.all().map(([name]) => isRoomName(name) && open.retire(name)))
+    await within(clock, closeMs(), lanes.idle())
+    await Promise.all([stores.close(), entries.close(), deleted?.close()])
+    await open.close()
+    if (
+      !(await within(
+        clock,
+        closeMs(),
+        lanes.idle().then(() => true),
+      ))
+    )
+      onError(new Error('rooms: a hook or a feed was still running when closeDeadline passed.'))
+    lanes.isOver = true
+    await entrance.stop()
     await processes?.close()
+    unobserve?.()
   }
-  return Object.freeze<RoomServer<S>>({
+
+  await processes?.joined.catch(async (error: Error) => {
+    if (engine?.isChecked !== true) return engine?.isDown || onError(error)
+    await close()
+    throw new StorageError('failed', `rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
+  })
+  if (feeds.all.length > 0) due.start()
+  return Object.freeze<ManagedRoomServer<S>>({
+    ...management({
+      schema,
+      options,
+      backend,
+      feeds,
+      clock,
+      closeMs,
+      deleted,
+      openRooms,
+      registry: open,
+      wake: due.wake,
+    }),
     address: entrance.address,
+    status,
+    openRooms,
     async open(room) {
       checkRoomName(room)
       return stores.open(room)
@@ -205,8 +237,6 @@ async function serve<S>(schema: Schema, options: RoomsOptions): Promise<RoomServ
       reauthorizeHere(filter)
       await processes?.reauthorize(filter)
     },
-    openRooms: () =>
-      open.all().flatMap(([name, { room }]) => (room.opened && kindOf(name) === documents ? [name] : [])),
     close: () => (closing ??= close()),
   })
 }

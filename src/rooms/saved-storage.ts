@@ -10,35 +10,52 @@ import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/round'
 import { emptyCasState } from '../quorum/cas-state'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { isUrgent } from '../store/disk'
+import { isUrgent, trialKey } from '../store/disk'
 import type { Clock } from '../store/platform'
-import type { StoreVerbs } from '../store/store'
-import type { RoomsOptions } from './options'
-import { applyChanges, decodeRoom, encodeRoom, isExport, type Records } from './records'
+import type { RoomServerOptions } from './options'
+import {
+  applyChanges,
+  decodeRoom,
+  encodeRoom,
+  identityIn,
+  isExport,
+  type Records,
+  revisionIn,
+  revisionRecord,
+} from './records'
+import { ignore, sleep } from './waiting'
 
-/** The storage of a room, with what its server needs besides. */
-export interface RoomStorage extends Storage {
-  /** Imports the export that the room starts with, if it has one. */
-  readonly importInto?: (store: Pick<StoreVerbs<unknown>, 'import'>) => void
+/** The session of a room's storage, with what its server needs besides. */
+export interface RoomSession extends StorageSession {
+  /** True if `records` follows the writes. */
+  readonly isLive?: boolean
+  /** The export that the room starts with, until `imported` is called. */
+  readonly exported?: Uint8Array | undefined
+  readonly imported?: () => void
   /** Does not delay writes until `work` has ended. */
   readonly rush?: (work: () => Promise<void>) => Promise<void>
+  /** Drops the earlier writes that the storage still keeps. */
+  readonly purge?: () => Promise<void>
 }
 
 /** Where and when rooms are saved. */
-export interface Saving extends Required<Pick<RoomsOptions, 'save' | 'onError'>> {
+export interface Saving extends Required<Pick<RoomServerOptions, 'save' | 'onError'>> {
   readonly afterMs: number
   readonly clock: Clock
+  /** Resolves to the records that are stored now. */
+  readonly reload?: (room: string) => Promise<ReadonlyMap<string, Uint8Array>>
 }
 
 const retryMsMin = 250
 const retryMsMax = 10_000
 
 /** Returns a storage whose records last as long as the map. */
-export const keptStorage = (records: Records): RoomStorage => new KeptRecords(records)
+export const keptStorage = (records: Records): Storage & RoomSession => new KeptRecords(records)
 
-class KeptRecords implements RoomStorage, StorageSession {
-  readonly label: string = 'memory'
+class KeptRecords implements Storage, RoomSession {
+  readonly label = 'memory'
   readonly damaged = none
+  readonly isLive = true
 
   constructor(readonly records: Records) {}
 
@@ -55,16 +72,33 @@ class KeptRecords implements RoomStorage, StorageSession {
 
 const none: readonly string[] = []
 
-/** Returns the storage for what `load` returned. Throws for other bytes: an empty room would overwrite them. */
-export function savedStorage(room: string, loaded: unknown, saving: Saving): RoomStorage {
-  if (loaded === undefined || loaded === null) return new SavedRecords(new Map(), room, saving, undefined)
-  if (!isBytes(loaded))
+/** What `load` has returned: the records of a room, or an export to start from. */
+export interface Loaded {
+  readonly records: Records
+  readonly exported?: Uint8Array | undefined
+}
+
+/** Throws for other bytes: an empty room would overwrite them. */
+export function decodeLoaded(bytes: unknown): Loaded {
+  if (bytes === undefined || bytes === null) return { records: new Map() }
+  if (!isBytes(bytes))
     throw new InvariantError(
       'argument',
-      `rooms: load must return a Uint8Array, or undefined for a new room, got ${show(loaded)}.`,
+      `rooms: load must return a Uint8Array, or undefined for a new room, got ${show(bytes)}.`,
     )
-  if (isExport(loaded)) return new SavedRecords(new Map(), room, saving, loaded)
-  return new SavedRecords(decodeRoom(loaded), room, saving, undefined)
+  return isExport(bytes) ? { records: new Map(), exported: bytes } : { records: decodeRoom(bytes) }
+}
+
+/** Returns a session that passes all records to `save`. */
+export const savedStorage = (room: string, loaded: Loaded | undefined, saving: Saving): RoomSession =>
+  new SavedRecords(loaded?.records ?? new Map(), room, saving, loaded?.exported)
+
+/** Calls `save` once. Rejects if that fails, or refuses the revision. */
+export async function saveOnce(save: Saving['save'], room: string, records: Records, revision: number): Promise<void> {
+  const result = await save(room, encodeRoom(applyChanges(records, [revisionRecord(revision)])), revision)
+  // A hook that does not take the revision may return anything.
+  if (result === false && save.length > 2)
+    throw new StorageError('failed', `rooms: save has refused revision ${revision} of the room ${show(room)}.`)
 }
 
 /**
@@ -85,23 +119,25 @@ interface Batch {
 }
 
 class SavedRecords extends KeptRecords {
-  override readonly label = 'save'
   private next: Batch | undefined = undefined
   private last: Promise<void> | undefined = undefined
   private rushing = 0
   private isClosed = false
+  /** Set once another process has saved the room. The store then opens its storage again, and merges the two. */
+  private conflict: StorageError | undefined = undefined
 
   constructor(
     records: Records,
     private readonly room: string,
     private readonly saving: Saving,
-    private exported: Uint8Array | undefined,
+    public exported: Uint8Array | undefined,
   ) {
     super(records)
   }
 
   override write(changes: readonly RecordChange[]): Promise<void> {
-    const isNeeded = !changes.every(change => isOnlyBallot(this.records, change))
+    if (this.conflict !== undefined) return Promise.reject(this.conflict)
+    const isNeeded = !changes.every(change => change.key === trialKey || isOnlyBallot(this.records, change))
     applyChanges(this.records, changes)
     // A save before the import would replace the export by an empty room.
     if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
@@ -110,8 +146,7 @@ class SavedRecords extends KeptRecords {
     return this.next.saved
   }
 
-  importInto(store: Pick<StoreVerbs<unknown>, 'import'>): void {
-    if (this.exported !== undefined) store.import(this.exported)
+  imported(): void {
     this.exported = undefined
   }
 
@@ -148,16 +183,19 @@ class SavedRecords extends KeptRecords {
 
   private async save(): Promise<void> {
     const { save, clock, onError } = this.saving
+    const [revision, identity] = [revisionIn(this.records) + 1, identityIn(this.records)]
     this.next = undefined
-    for (let retryMs = retryMsMin; !this.isClosed; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+    for (let retryMs = retryMsMin; !this.isClosed && !this.conflict; retryMs = Math.min(2 * retryMs, retryMsMax)) {
       try {
-        await save(this.room, encodeRoom(this.records))
-        return
+        return await saveOnce(save, this.room, this.records, revision)
       } catch (error) {
-        onError(error, this.room)
+        const stored = await this.saving.reload?.(this.room).catch(ignore)
+        if (stored && (revisionIn(stored) >= revision || (identityIn(stored) ?? identity) !== identity))
+          this.conflict = new StorageError('failed', `rooms: another process has saved the room ${show(this.room)}.`)
+        else onError(error, this.room)
       }
-      await new Promise<void>(resolve => clock.after(retryMs, resolve, false))
+      if (!this.conflict) await sleep(clock, retryMs)
     }
-    throw new StorageError('failed', `The room ${show(this.room)} was closed before save succeeded.`)
+    throw this.conflict ?? new StorageError('failed', `The room ${show(this.room)} was closed before save succeeded.`)
   }
 }

@@ -8,17 +8,20 @@ import { propertiesOf } from '../store/made-when-read'
 import type { Opened } from '../store/open'
 import type { Store } from '../store/store'
 import { hasSaved, openInnerClient } from './inner-client'
-import type { RoomKind } from './room'
+import type { RoomKind } from './local-room'
 import type { Lobby } from './visit'
+import { within } from './waiting'
 
 export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
+  /** Opens a room for the server itself, which has to release it. */
+  readonly lend: (room: string) => Promise<Lent>
   /** Closes those that are still open. */
   readonly close: () => Promise<void>
 }
 
 /** A store, and how its holder is done with it. */
-interface Lent {
+export interface Lent {
   readonly opened: Opened
   /** Resolves to false if its changes could not be saved. */
   readonly save: () => Promise<boolean>
@@ -37,11 +40,14 @@ export const contextOf = (store: object): StoreContext => contexts.get(store) as
 export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, isCluster: boolean): ServerStores {
   const closers = new Set<() => Promise<void>>()
 
+  /** A hook may have closed the room's store, or the room may be in another process. */
   async function lendOwn(room: string): Promise<Lent> {
-    let held = await lobby.registry.hold(room)
-    // A hook has closed its store.
-    if (held.room.isGone()) held = await held.evict().then(() => lobby.registry.hold(room))
-    return { opened: held.room.opened as Opened, save: () => held.room.save(), release: () => held.release() }
+    for (;;) {
+      const held = await lobby.registry.hold(room, { isForced: true })
+      const { opened } = held.room
+      if (opened && !held.room.isGone()) return { opened, save: () => held.room.save(), release: () => held.release() }
+      await held.evict()
+    }
   }
 
   async function lendClient(room: string): Promise<Lent> {
@@ -50,11 +56,7 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
   }
 
   async function end(room: string, { save, release }: Lent): Promise<void> {
-    let cancel = (): void => {}
-    const late = new Promise<boolean>(resolve => {
-      cancel = lobby.clock.after(saveMs, () => resolve(false), true)
-    })
-    if (!(await Promise.race([save(), late]).finally(cancel)))
+    if (!(await within(lobby.clock, saveMs, save())))
       lobby.onError(
         new StorageError('failed', `rooms: a store of ${room} was closed before its changes were saved.`),
         room,
@@ -62,13 +64,28 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
     await release()
   }
 
+  /** Only the room's own store is a member, so the room moves here for this. */
+  async function acceptLoss(room: string): Promise<void> {
+    const lent = await lendOwn(room)
+    await lent.opened.store.members.acceptLoss().finally(() => end(room, lent))
+  }
+
+  const lend = isCluster ? lendClient : lendOwn
   return {
+    lend,
     async open(room) {
-      const lent = await (isCluster ? lendClient(room) : lendOwn(room))
+      const lent = await lend(room)
       let closing: Promise<void> | undefined
       const close = (): Promise<void> => (closing ??= end(room, lent).finally(() => closers.delete(close)))
       closers.add(close)
-      const properties = { ...propertiesOf(lent.opened.store), close: { value: close, enumerable: true } }
+      const properties: PropertyDescriptorMap = {
+        ...propertiesOf(lent.opened.store),
+        close: { value: close, enumerable: true },
+      }
+      if (isCluster) {
+        const members = Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
+        properties.members = { value: members, enumerable: true }
+      }
       const store = Object.freeze(Object.create(Object.prototype, properties))
       contexts.set(store, lent.opened.context)
       return store

@@ -1,37 +1,176 @@
 /**
- * Chooses the storage of each room by the options of a server without an engine.
+ * The places where a server keeps its rooms: in memory, in a storage, or through `load` and `save`. `cluster/` has the fourth, an engine.
  */
 
 import { duration } from '../core/base/duration'
 import { invariant } from '../core/base/error'
+import { DecodeError } from '../core/codec/decode-error'
+import { type Storage, StorageError } from '../store/adapter'
 import { showUncalled } from '../store/options'
+import { roomRecord } from '../store/own-room'
 import type { Clock } from '../store/platform'
-import type { RoomsOptions } from './options'
-import type { Records } from './records'
-import { keptStorage, type RoomStorage, type Saving, savedStorage } from './saved-storage'
+import { isRoomName, tombstoneOf } from './names'
+import type { RoomServerOptions } from './options'
+import { applyChanges, identityIn, isEmpty, type Records, replacing, revisionIn, revisionRecord } from './records'
+import {
+  decodeLoaded,
+  keptStorage,
+  type Loaded,
+  type RoomSession,
+  type Saving,
+  savedStorage,
+  saveOnce,
+} from './saved-storage'
+import { signal, within } from './waiting'
 
-/** Returns a function that loads a room. */
-export function storagesOf(
-  { storage, load, save, saveAfter = '2s' }: RoomsOptions,
-  clock: Clock,
-  onError: Saving['onError'],
-): (room: string) => RoomStorage | Promise<RoomStorage> {
-  if (storage !== undefined)
-    return room => {
-      const made = storage(room)
-      invariant(typeof made?.open === 'function', 'argument', () => {
-        return `rooms: storage must return a storage, such as classicLevelStorage(\`data/\${room}\`), got ${showUncalled(made)}.`
-      })
-      return made
-    }
-  if (load !== undefined && save !== undefined) {
-    const saving: Saving = { save, afterMs: duration(saveAfter), clock, onError }
-    return async room => savedStorage(room, await load(room), saving)
-  }
-  const kept = new Map<string, Records>()
-  return room => {
-    const records = kept.get(room) ?? new Map()
-    kept.set(room, records)
-    return keptStorage(records)
+/** Returns the new records of a room from its old ones. It throws to change nothing. */
+export type Replacement = (old: Loaded) => Records
+
+/** A place for rooms. Apart from `read` in an engine, the caller ensures that a room has one user at a time. */
+export interface Backend {
+  /** Resolves to the last saved records of a room. */
+  readonly read: (room: string) => Promise<Loaded>
+  /** Replaces all records of a room. It calls `done` before another process can open it. */
+  readonly replace: (room: string, replacement: Replacement, done?: () => Promise<void>) => Promise<void>
+  /** Resolves to the names that it has stored. Undefined if only the application knows them. */
+  readonly names: (() => Promise<Iterable<string>>) | undefined
+  /** True if a deleted room is no longer among the stored names. */
+  readonly removes?: true
+  /** Returns the bytes that it keeps in this process. */
+  readonly bytes?: () => number
+}
+
+/** A place that only this process uses. */
+export interface OwnBackend extends Backend {
+  readonly storage: (room: string) => Storage
+}
+
+export function backendOf(options: RoomServerOptions, clock: Clock, onError: Saving['onError']): OwnBackend {
+  const { storage, load, save, saveAfter = '2s' } = options
+  if (load && save) return savedBackend({ ...options, load }, { save, afterMs: duration(saveAfter), clock, onError })
+  if (storage === undefined) return memoryBackend()
+  return storageBackend(room => {
+    const made = storage(room)
+    invariant(typeof made?.open === 'function', 'argument', () => {
+      return `rooms: storage must return a storage, such as classicLevelStorage(\`data/\${room}\`), got ${showUncalled(made)}.`
+    })
+    return made
+  })
+}
+
+const lockMs = 5000
+
+/** Opens a storage. With a clock, one that can wait for its lock does so for five seconds. */
+export async function openSession(storage: Storage, clock?: Clock): Promise<RoomSession> {
+  const freed = signal<RoomSession>()
+  const opened = await storage.open(clock && freed.resolve)
+  if ('records' in opened) return opened
+  const session = clock && (await within(clock, lockMs, freed.promise))
+  if (session !== undefined) return session
+  opened.cancel()
+  throw new StorageError('locked', `The storage ${storage.label} is held by another store. Close that store first.`)
+}
+
+/** Returns a copy of the records. @throws StorageError `damaged`, since a copy would hide the damage. */
+export function recordsIn({ records, damaged, exported }: RoomSession, label: string): Loaded {
+  if (damaged.length > 0)
+    throw new StorageError('damaged', `The storage ${label} has damaged records. Open the room once, or restore it.`)
+  return { records: new Map(records), exported }
+}
+
+/** Replaces the records of a session in one write, and closes it. */
+export async function replaceIn(
+  session: RoomSession,
+  replacement: Replacement,
+  done?: () => Promise<void>,
+): Promise<void> {
+  try {
+    const records = replacement({ records: new Map(session.records) })
+    await session.write(replacing([...session.records.keys(), ...session.damaged], records))
+    await session.purge?.()
+    await done?.()
+  } finally {
+    await session.close()
   }
 }
+
+function storageBackend(storage: OwnBackend['storage']): OwnBackend {
+  return {
+    storage,
+    names: undefined,
+    async read(room) {
+      const made = storage(room)
+      const session = await openSession(made)
+      await session.close()
+      return recordsIn(session, made.label)
+    },
+    replace: async (room, ...rest) => replaceIn(await openSession(storage(room)), ...rest),
+  }
+}
+
+function memoryBackend(): OwnBackend {
+  const kept = new Map<string, Records>()
+  let bytes = 0
+  const backend = storageBackend(room => {
+    const records = kept.get(room) ?? new Map<string, Uint8Array>()
+    const storage = keptStorage(records)
+    const session: RoomSession = {
+      ...{ records, damaged: [], isLive: true, close: storage.close },
+      write(changes) {
+        kept.set(room, records)
+        for (const { key, value } of changes) bytes += (value?.length ?? 0) - (records.get(key)?.length ?? 0)
+        return storage.write(changes)
+      },
+    }
+    return { label: storage.label, open: async () => session }
+  })
+  return { ...backend, names: async () => kept.keys(), bytes: () => bytes }
+}
+
+/** The hooks that read rooms. `remove` says that there may be tombstones. */
+export type Loading = Required<Pick<RoomServerOptions, 'load'>> & Pick<RoomServerOptions, 'remove'>
+
+/** `remove` leaves nothing under a room's name, so the tombstone has a name of its own. It also wins over a late save of the old room. */
+export async function loadRoom({ load, remove }: Loading, room: string): Promise<Loaded> {
+  const [bytes, mark] = await Promise.all([load(room), remove && isRoomName(room) ? load(tombstoneOf(room)) : null])
+  const [loaded, identity] = [decodeLoaded(bytes), identityIn(decodeLoaded(mark).records)]
+  if (identity === undefined) return loaded
+  const isCurrent = (identityIn(loaded.records) ?? identity) === identity
+  const records = isCurrent ? loaded.records : applyChanges(new Map(), [revisionRecord(revisionIn(loaded.records))])
+  return { ...loaded, records: applyChanges(records, [roomRecord(identity)]) }
+}
+
+function savedBackend(hooks: Loading, given: Saving): OwnBackend {
+  const { load, remove } = hooks
+  const read = (room: string): Promise<Loaded> => loadRoom(hooks, room)
+  const saving: Saving = { ...given, reload: async room => (await read(room)).records }
+
+  async function saveTombstone(room: string, identity: string): Promise<void> {
+    const { records } = decodeLoaded(await load(tombstoneOf(room)))
+    if ((identityIn(records) ?? room) === identity) return
+    applyChanges(records, [roomRecord(identity)])
+    await saveOnce(saving.save, tombstoneOf(room), records, revisionIn(records) + 1)
+  }
+
+  return {
+    read,
+    names: undefined,
+    removes: true,
+    storage: room => ({ label: 'save', open: async () => savedStorage(room, await read(room), saving) }),
+    async replace(room, replacement, done) {
+      const old = await read(room).catch(error => {
+        if (!(error instanceof DecodeError)) throw error
+      })
+      const records = replacement(old ?? damagedRoom)
+      if (remove && isRoomName(room)) await saveTombstone(room, identityIn(records) ?? room)
+      // Damaged bytes have no revision to compare with.
+      if (isEmpty(records) || old === undefined) await remove?.(room)
+      if (!isEmpty(records) || !remove)
+        await saveOnce(saving.save, room, records, old ? revisionIn(old.records) + 1 : 1)
+      await done?.()
+    },
+  }
+}
+
+/** Stands for bytes that cannot be read. The room exists, and can be deleted or restored. */
+const damagedRoom: Loaded = { records: /* @__PURE__ */ new Map(), exported: /* @__PURE__ */ new Uint8Array() }

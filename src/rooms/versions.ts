@@ -22,7 +22,7 @@ import type { LocalNames, Store, StoreValue } from '../store/store'
 import { lwwMap } from '../types/lww-map'
 import { partScope } from '../types/product'
 import { compareValues, type VersionDifference } from './compare'
-import { versionsSuffix } from './options'
+import { versionsSuffix } from './names'
 import { contextOf } from './server-stores'
 
 /** A saved version of a room. */

@@ -10,14 +10,19 @@ import { DecodeError } from '../core/codec/decode-error'
 import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
 import { FrameReader } from '../store/connections/frame'
 import { isRefusal, type Refusal } from '../store/connections/grant'
-import { decodeHello, type Hello, protocol } from '../store/connections/hello'
+import { decodeHello, type Hello, protocol, type RoomHello } from '../store/connections/hello'
 import type { LinksLimits } from '../store/connections/link-limits'
 import type { Stranger, Strangers } from '../store/connections/pending-peers'
+import type { RefusalCause } from '../store/observer'
+import { otherRoom, roomNameIn } from '../store/own-room'
 import type { Clock } from '../store/platform'
 import { matchesUser, type Ticket } from './admission'
+import { type MemoryBudget, outOfMemory } from './memory-budget'
 import type { ClientFilter, RoomRequest } from './options'
+import { type Limiter, Throttle } from './rate-limits'
 import type { Held, Registry } from './registry'
 import type { Admitted, Room } from './room'
+import type { Counts } from './status'
 
 /** What all visits of a server share. */
 export interface Lobby {
@@ -29,7 +34,13 @@ export interface Lobby {
   readonly registry: Registry<Room>
   readonly exists: (room: string) => Promise<boolean>
   readonly admit: (request: RoomRequest) => Promise<Ticket | Refusal>
-  readonly refused: (room: string, reason: string) => void
+  readonly refused: (room: string, reason: string, cause: RefusalCause) => void
+  readonly budget: MemoryBudget
+  /** Called with the size of each frame of an authorized client. */
+  readonly received: (bytes: number) => void
+  readonly limiter: Limiter
+  readonly counts: Counts
+  isClosing: boolean
   readonly onError: (error: unknown, room?: string) => void
 }
 
@@ -58,6 +69,7 @@ class RoomVisit implements Visit {
   private lookup: Promise<boolean> | undefined = undefined
   /** Ends the timer of the handshake, or later that of the expiry. */
   private cancelTimer: (() => void) | undefined = undefined
+  private throttle: Throttle | undefined = undefined
   private isOver = false
 
   constructor(
@@ -85,8 +97,10 @@ class RoomVisit implements Visit {
   }
 
   frame(frame: Uint8Array): void {
-    if (this.handlers !== undefined) this.handlers.frame(frame)
-    else if (!this.isOver) this.first(frame)
+    if (this.isOver) return
+    if (this.handlers === undefined) this.first(frame)
+    else if (this.throttle === undefined) this.deliver(frame)
+    else this.throttle.push(frame)
   }
 
   closed(reason: string, code?: CloseCode): void {
@@ -95,6 +109,7 @@ class RoomVisit implements Visit {
     this.lobby.visits.delete(this)
     this.stranger?.gone()
     this.cancelTimer?.()
+    this.throttle?.stop()
     this.handlers?.closed(reason, code)
     this.held?.release()
   }
@@ -109,6 +124,13 @@ class RoomVisit implements Visit {
     if (room === this.room && isUser) this.end('permissions have changed')
   }
 
+  /** A room that drains accepts nothing more, so that its last save has everything. The client sends the rest to the next owner. */
+  private deliver(frame: Uint8Array): void {
+    if (this.held?.room.draining !== undefined && !this.ticket?.isServer) return
+    this.handlers?.frame(frame)
+    this.lobby.received(frame.length)
+  }
+
   private first(frame: Uint8Array): void {
     const { lookup } = this
     const problem =
@@ -121,7 +143,7 @@ class RoomVisit implements Visit {
   private async findRoom(): Promise<boolean> {
     try {
       if (await this.lobby.exists(this.room)) return true
-      this.refuse({ refuse: 'there is no such room', retry: false })
+      this.refuse({ refuse: 'there is no such room', retry: false }, 'unknown')
     } catch (error) {
       this.fail(error, 'the room cannot be looked up')
     }
@@ -133,48 +155,62 @@ class RoomVisit implements Visit {
     if (hello === undefined || !(await lookup)) return
     this.ticket ??= await this.authorize(hello)
     if (this.ticket === undefined || this.isOver) return
+    if (hello.room !== undefined && roomNameIn(hello.room) !== this.room)
+      return this.refuse({ refuse: otherRoom(hello.room, this.room), retry: false }, 'invalid')
+    const { permissions, untilMs, isServer = false } = this.ticket
+    if (!isServer && this.lobby.budget.isExhausted()) return this.refuse({ refuse: outOfMemory }, 'memory')
     this.stranger?.gone()
     this.stranger = undefined
     this.cancelTimer?.()
-    this.expireAt(this.ticket.untilMs)
-    const admitted = Object.assign(this.connection, {
-      storeName: hello.store,
-      permissions: this.ticket.permissions,
-      info: noInfo,
-    })
+    this.expireAt(untilMs)
+    const admitted = Object.assign(this.connection, { storeName: hello.store, permissions, isServer, info: noInfo })
     for (let attempt = 0; attempt < attemptsMax && !this.isOver; attempt++) {
-      await this.connect(admitted)
-      this.handlers?.frame(frame)
-      if (this.handlers !== undefined) return
+      if (this.lobby.isClosing && !isServer) return this.end(closing)
+      await this.connect(admitted, hello.room)
+      if (this.handlers === undefined) continue
+      if (!isServer) this.limit(permissions.user)
+      return this.frame(frame)
     }
     this.end('the process that owns the room does not respond')
   }
 
-  /** Keeps the room only if it takes the connection. */
-  private async connect(connection: Admitted): Promise<void> {
-    const held = await this.lobby.registry.hold(this.room)
+  /** Keeps the room only if it takes the connection. @param identity the room and generation of the client's data. */
+  private async connect(connection: Admitted, identity: string | undefined): Promise<void> {
+    const held = await this.lobby.registry.hold(this.room, { isClient: !connection.isServer, identity })
+    const { room } = held
     try {
-      const handlers = this.isOver ? undefined : await held.room.connect(connection)
+      if (identity !== undefined && identity !== (room.identity ?? identity))
+        this.refuse({ refuse: 'the room was deleted', retry: false }, 'deleted')
+      else if (room.lacksMemory && !connection.isServer) this.refuse({ refuse: outOfMemory }, 'memory')
+      const handlers = this.isOver ? undefined : await room.connect(connection)
       if (this.isOver) handlers?.closed('the connection was lost', 'ended')
       else this.handlers = handlers
     } finally {
       if (this.handlers !== undefined) this.held = held
-      else if (held.room.isGone()) void held.evict()
+      else if (room.isGone()) void held.evict()
       else held.release()
     }
   }
 
-  private helloIn(frame: Uint8Array): Hello | undefined {
+  /** The process that has authorized a client limits its user, and the owner limits the room. */
+  private limit(user: unknown): void {
+    const { lobby } = this
+    const ofUser = lobby.visits.has(this) ? lobby.limiter.user(user) : undefined
+    const buckets = [ofUser, this.held?.room.opened && lobby.limiter.room(this.room)].filter(each => each !== undefined)
+    if (buckets.length > 0) this.throttle = new Throttle(this.connection, buckets, lobby, frame => this.deliver(frame))
+  }
+
+  private helloIn(frame: Uint8Array): RoomHello | undefined {
     try {
       const received = new FrameReader(this.lobby.limits).take(frame)
       if (received?.kind !== 'hello') throw new DecodeError('malformed', 1, 'hello as the first frame', received?.kind)
       const hello = decodeHello(received.body, protocol)
       // A client that names its document must not be merged into another.
       if (hello.store === 'meldkit' || hello.store === this.room) return hello
-      this.refuse({ refuse: 'the store option must be the room name, or omitted', retry: false })
+      this.refuse({ refuse: 'the store option must be the room name, or omitted', retry: false }, 'invalid')
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.refuse({ refuse: `input was refused: ${error.message}` })
+      this.refuse({ refuse: `input was refused: ${error.message}` }, 'invalid')
     }
     return undefined
   }
@@ -187,8 +223,9 @@ class RoomVisit implements Visit {
         this.lobby.onError(error, this.room)
         return { refuse: 'not authorized' }
       })
-    if (isRefusal(answer)) this.refuse(answer)
-    else if ((answer.untilMs ?? Number.POSITIVE_INFINITY) <= this.lobby.clock.wallMs()) this.refuse({ refuse: expired })
+    if (isRefusal(answer)) this.refuse(answer, 'unauthorized')
+    else if ((answer.untilMs ?? Number.POSITIVE_INFINITY) <= this.lobby.clock.wallMs())
+      this.refuse({ refuse: expired }, 'unauthorized')
     else return answer
     return undefined
   }
@@ -202,15 +239,18 @@ class RoomVisit implements Visit {
     else this.cancelTimer = clock.after(Math.min(leftMs, dayMs), () => this.expireAt(untilMs), false)
   }
 
-  private refuse({ refuse, retry }: Refusal): void {
-    if (!this.isOver) this.lobby.refused(this.room, refuse)
+  private refuse({ refuse, retry }: Refusal, cause: RefusalCause): void {
+    if (!this.isOver) this.lobby.refused(this.room, refuse, cause)
     this.end(refuse, retry === false ? 'final' : 'refused')
   }
 
   /** The client learns nothing about the error, and tries again. */
   private fail(error: unknown, reason: string): void {
-    if (this.lobby.registry.isClosed()) this.end('the server closes')
-    else this.lobby.onError(error, this.room)
+    if (this.lobby.isClosing) this.end(closing)
+    else {
+      this.lobby.onError(error, this.room)
+      this.lobby.counts.refusals.failed++
+    }
     this.end(reason, 'refused')
   }
 
@@ -223,4 +263,5 @@ class RoomVisit implements Visit {
 
 /** Frees the headers, which only `authorize` needs. */
 const noInfo = {}
+const closing = 'the server closes'
 const expired = 'the credentials have expired'

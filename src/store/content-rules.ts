@@ -59,7 +59,11 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Fiel
       ? answer.slice(0, reasonLengthMax)
       : 'A rule forbids this change.'
   }
-  return Object.freeze<Rules<User>>({ check, preview: (context, rejected) => previewOf(check, context, rejected) })
+  return Object.freeze<Rules<User>>({
+    check,
+    byField,
+    preview: (context, rejected) => previewOf(check, context, rejected),
+  })
 }
 
 /** A reason must fit into the message that carries it. */

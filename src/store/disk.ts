@@ -159,6 +159,9 @@ const changesOf = (changes: Changes): readonly RecordChange[] => Array.from(chan
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
+/** The record that a store writes and deletes to see whether a storage works again. */
+export const trialKey = 'trial'
+
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
 

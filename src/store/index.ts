@@ -62,13 +62,22 @@ export {
   type EngineWrite,
   engineKeyBytesMax,
   type RelayEngine,
+  type RelayInspector,
   type RelayListener,
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
 export type { FirstSync } from './first-sync'
 // What a store tells of its work
-export type { Around, ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
+export type {
+  Around,
+  ObservedCall,
+  ObservedData,
+  ObservedOperation,
+  RefusalCause,
+  RoomsStatus,
+  StoreObserver,
+} from './observer'
 export { open } from './open'
 export type { CredentialsSource, StoreLimits, StoreOptions } from './options'
 export type { PageEvent, PageEvents } from './page-events'

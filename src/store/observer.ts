@@ -31,6 +31,48 @@ export interface ObservedCall {
   readonly label: string
 }
 
+/**
+ * The reason why a room server has refused a client.
+ *
+ * - `unauthorized`: `authorize` refused it, or its credentials had expired.
+ * - `unknown`: `exists` returned false.
+ * - `deleted`: its data belongs to a deleted room.
+ * - `memory`: the server's `budget` is used up.
+ * - `invalid`: it broke the protocol, or belongs to another room.
+ * - `failed`: its room could not be opened, which `onError` reports.
+ */
+export type RefusalCause = 'unauthorized' | 'unknown' | 'deleted' | 'memory' | 'invalid' | 'failed'
+
+/**
+ * The health and the load of one process of a room server.
+ *
+ * @see docs/deployment.md#probe
+ */
+export interface RoomsStatus {
+  /** False while the engine is down, and once the server closes. */
+  readonly isReady: boolean
+  /** The reason why it is not ready. */
+  readonly problem: string | undefined
+  /** The rooms that are open in this process. */
+  readonly rooms: number
+  /** The clients that are connected to this process, including those that it forwards. */
+  readonly clients: number
+  /** The accepted writes that are not saved yet. */
+  readonly unsavedWrites: number
+  /** The rooms whose feeds lack changes. */
+  readonly feedsBehind: number
+  /** The estimated memory of the rooms, in bytes. */
+  readonly memoryBytes: number
+  /** The budget for that memory. */
+  readonly memoryBytesMax: number
+  /** The refused clients since the start, by cause. */
+  readonly refusals: { readonly [Cause in RefusalCause]: number }
+  /** The rooms that this process has taken over from another since the start. */
+  readonly takeovers: number
+  /** The messages that rate limits have delayed since the start. */
+  readonly throttled: number
+}
+
 /** A hook that wraps an asynchronous call. It must call `run` once and return its result. */
 export type Around<What> = <T>(what: What, run: () => Promise<T>) => Promise<T>
 
@@ -54,4 +96,6 @@ export interface StoreObserver {
   readonly transferred?: (direction: 'sent' | 'received', bytes: number) => void
   /** Called when the store has opened. The returned function is called when it closes. */
   readonly opened?: (status: () => StoreStatus) => () => void
+  /** Called when a room server has started. The returned function is called when it closes. */
+  readonly served?: (status: () => RoomsStatus) => () => void
 }

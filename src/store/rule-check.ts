@@ -43,6 +43,10 @@ export interface RejectedChange {
 export interface Rules<User = never> {
   /** Returns the reason to reject a change to a field, or undefined to allow it. */
   readonly check: (field: string, change: RuledChange<unknown, User>) => string | undefined
+  /** The function of each field. Processes that share rooms compare their source text. @internal */
+  readonly byField?: ReadonlyMap<string, unknown>
+  /** Returns why there is no memory for a change that adds so many bytes. A room server sets it. @internal */
+  readonly checkGrowth?: (bytes: number) => string | undefined
   /** @internal */
   readonly preview: (context: PreviewHost, rejected: (rejection: Rejection) => void) => Preview
 }

@@ -157,7 +157,7 @@ export class RuledAccess implements Access {
         const reason = options.rules.check(field, ruledChange(() => user, () => before(field), () => value[field])) // biome-ignore format: one line
         if (reason !== undefined) return reason
       }
-      return undefined
+      return stored.growth && options.rules.checkGrowth?.(stored.growth())
     } catch (error) {
       onError(error)
       return 'A rule has failed on the server.'
@@ -228,7 +228,7 @@ export function changeFilterOf(
 ): ChangeFilter {
   const allows = (change: FilteredChange): boolean => {
     try {
-      const { before: _, ...shown } = plan ? migrated(change, plan) : change
+      const { before: _, growth: __, ...shown } = plan ? migrated(change, plan) : change
       const answer: unknown = canApply(shown)
       refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
       return answer === true

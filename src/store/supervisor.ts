@@ -11,13 +11,13 @@ import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
 import type { StorageSession, WaitingForLock } from './adapter'
 import type { NodeInstance } from './context'
-import { isVote, messageOf } from './disk'
+import { isVote, messageOf, trialKey } from './disk'
 import { features } from './features'
 import type { StoreHost } from './host'
 import { withCode } from './lazy'
 import { saved, startInstance } from './node-instance'
 import { checkMembership, keepName, nameBeside, newName, storedName } from './own-name'
-import { type OwnRoom, roomRecord, storedRoom } from './own-room'
+import { earlyRoom, isEarly, type OwnRoom, roomNameIn, roomRecord, storedRoom } from './own-room'
 import { followPage, type PageHost } from './page-lifecycle'
 import { afterTurn, soon } from './platform'
 import type { StorageStatus } from './status'
@@ -44,6 +44,8 @@ export class Supervisor implements OwnRoom, PageHost {
   #cancelConnect = nothing
   #isEnding = false
   #isOver = false
+  /** True if the storage has data of release 0.1. That belongs to a room without a generation. */
+  #isEarly = false
   /** Why the storage cannot be used: it was given back when it became free, or it did not reopen. */
   #refused: string | undefined
   readonly #unsubscribe: () => void
@@ -124,9 +126,13 @@ export class Supervisor implements OwnRoom, PageHost {
 
   /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
   adopt(room: string, isFromClient: boolean): void {
-    if (isFromClient && !this.host.options.peers?.some(({ role }) => role === 'client')) return
-    this.room = room
-    this.instance.disk.keep(roomRecord(room))
+    if (isFromClient && !this.#dials()) return
+    this.room = this.#isEarly ? roomNameIn(room) : room
+    this.instance.disk.keep(roomRecord(this.room))
+  }
+
+  #dials(): boolean | undefined {
+    return this.host.options.peers?.some(({ role }) => role === 'client')
   }
 
   enqueue(run: () => Promise<void>): void {
@@ -181,10 +187,12 @@ export class Supervisor implements OwnRoom, PageHost {
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined
     this.room ??= stored
-    if (this.room !== undefined && stored === undefined) {
+    this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
+    const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
+    if (room !== undefined && stored === undefined) {
       // A new room's first changes must not queue behind this write, which `save` delays.
-      if (instance === undefined) session?.write([roomRecord(this.room)]).catch(nothing)
-      else next.disk.keep(roomRecord(this.room))
+      if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)
+      else next.disk.keep(roomRecord(room))
     }
     if (instance === undefined) this.instance = next
     else this.#handOver(instance, next)
@@ -312,8 +320,8 @@ const memberName = (session: StorageSession, members: readonly string[]): string
 /** Whether a storage takes writes: else it is given back, and this throws. */
 async function tryOut(session: StorageSession): Promise<void> {
   try {
-    await session.write([{ key: 'trial', value: new Uint8Array(1) }])
-    await session.write([{ key: 'trial', value: undefined }])
+    await session.write([{ key: trialKey, value: new Uint8Array(1) }])
+    await session.write([{ key: trialKey, value: undefined }])
   } catch (error) {
     await session.close().catch(nothing)
     throw error

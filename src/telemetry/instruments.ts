@@ -72,6 +72,66 @@ export const instruments = {
     description: 'Writes not yet received, maximum over connected peers.',
     attributes: [],
   },
+  'meldkit.rooms.ready': {
+    kind: 'gauge',
+    unit: '1',
+    description: '1 if all observed room servers are ready, otherwise 0.',
+    attributes: [],
+  },
+  'meldkit.rooms.open': {
+    kind: 'gauge',
+    unit: '{room}',
+    description: 'Open rooms.',
+    attributes: [],
+  },
+  'meldkit.rooms.clients': {
+    kind: 'gauge',
+    unit: '{client}',
+    description: 'Connected clients of rooms.',
+    attributes: [],
+  },
+  'meldkit.rooms.unsaved': {
+    kind: 'gauge',
+    unit: '{write}',
+    description: 'Accepted writes that are not saved yet.',
+    attributes: [],
+  },
+  'meldkit.rooms.feeds.behind': {
+    kind: 'gauge',
+    unit: '{room}',
+    description: 'Rooms whose feeds lack changes.',
+    attributes: [],
+  },
+  'meldkit.rooms.memory.usage': {
+    kind: 'gauge',
+    unit: 'By',
+    description: 'Estimated memory of rooms.',
+    attributes: [],
+  },
+  'meldkit.rooms.memory.limit': {
+    kind: 'gauge',
+    unit: 'By',
+    description: 'Budget for the memory of rooms.',
+    attributes: [],
+  },
+  'meldkit.rooms.refusals': {
+    kind: 'counter',
+    unit: '{client}',
+    description: 'Refused clients.',
+    attributes: ['meldkit.refusal.cause'],
+  },
+  'meldkit.rooms.takeovers': {
+    kind: 'counter',
+    unit: '{room}',
+    description: 'Rooms taken over from another process.',
+    attributes: [],
+  },
+  'meldkit.rooms.throttled': {
+    kind: 'counter',
+    unit: '{message}',
+    description: 'Messages delayed by rate limits.',
+    attributes: [],
+  },
 } as const satisfies { readonly [name: string]: InstrumentFacts }
 
 type Named<Kind extends InstrumentFacts['kind']> = {
@@ -82,6 +142,7 @@ type Named<Kind extends InstrumentFacts['kind']> = {
 const boundaries = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30]
 
 export const counterOf = (meter: Meter, name: Named<'counter'>) => meter.createCounter(name, about(name))
+export const totalOf = (meter: Meter, name: Named<'counter'>) => meter.createObservableCounter(name, about(name))
 export const gaugeOf = (meter: Meter, name: Named<'gauge'>) => meter.createObservableGauge(name, about(name))
 export const histogramOf = (meter: Meter, name: Named<'histogram'>) =>
   meter.createHistogram(name, { ...about(name), advice: { explicitBucketBoundaries: boundaries } })

@@ -19,6 +19,7 @@ import {
 import type { ObservedData, StoreObserver } from '../store/observer'
 import type { StoreStatus } from '../store/status'
 import { counterOf, gaugeOf, histogramOf } from './instruments'
+import { roomMetrics } from './room-metrics'
 
 /** The OpenTelemetry providers to write to. Default: the globally registered ones. */
 export interface TelemetryOptions {
@@ -96,6 +97,7 @@ export function telemetry({
       const attributes = { 'db.system.name': system, 'db.operation.name': name }
       return measured({ tracer, histogram: calls, title: `${name} ${system}`, kind: SpanKind.CLIENT, attributes }, run)
     },
+    served: roomMetrics(meter),
     opened(status) {
       if (stores.size === 0) meter.addBatchObservableCallback(observe, gauges)
       stores.add(status)

@@ -1,57 +1,14 @@
 // Several servers share rooms through an engine. `test/servers/rooms.test.ts` does it with real engines, and kills processes.
 
 import { once } from 'node:events'
-import { createServer, type IncomingMessage } from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
 import { failed } from 'meldkit'
-import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
-import { type Clock, type RelayEngine, rulesOf } from 'meldkit/store'
-import { expect, onTestFinished, test } from 'vitest'
+import { memoryEngine } from 'meldkit/engine/memory'
+import { rulesOf } from 'meldkit/store'
+import { expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { below, random } from '../../bench/random'
-import { systemClock } from '../../src/store/platform'
-import { connect, deadline, items, join, type Options, schema, sellOne, serve, until } from './support'
-
-/** A server whose port can be cut off, and that can be kept from hearing notices. */
-async function member(engine: MemoryEngine, options: Options = {}) {
-  const http = createServer()
-  const faults = { refusesOthers: false, isDeaf: false, doublesWrites: false, ignored: '' }
-  http.prependListener(
-    'upgrade',
-    ({ headers }, socket) => faults.refusesOthers && headers['meldkit-room-key'] && socket.destroy(),
-  )
-  const emit = http.emit.bind(http) as (...args: unknown[]) => boolean
-  http.emit = (event: string, ...args: unknown[]) => {
-    const { url, headers } = (args[0] ?? {}) as IncomingMessage
-    if (event !== 'upgrade' || url !== faults.ignored || !headers['meldkit-room-key']) return emit(event, ...args)
-    ;(args[1] as Socket).on('error', () => {}).resume()
-    return true
-  }
-  await once(http.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void http.close())
-  const client = engine.relay()
-  const relay: RelayEngine = {
-    ...client,
-    messageBytesMax: 64 * 1024,
-    async publish(...args) {
-      const sent = await client.publish(...args)
-      return faults.doublesWrites ? client.publish(...args) : sent
-    },
-    follow: (stream, after, listener) =>
-      client.follow(stream, after, {
-        ...listener,
-        message: (...args) => void (faults.isDeaf && stream.endsWith('~notices') ? 0 : listener.message(...args)),
-      }),
-  }
-  const served = await serve({ server: http, path: '/rooms', engine: relay, ...options })
-  const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}/rooms`
-  return { ...served, url, faults, relay, join: (room: string, more = {}) => join(`${url}/${room}`, more) }
-}
-
-async function two(options: Options = {}) {
-  const engine = memoryEngine()
-  return [await member(engine, options), await member(engine, options), engine] as const
-}
+import { member, two } from './members'
+import { connect, deadline, hurried, items, schema, sellOne, until } from './support'
 
 test('clients of two servers share all kinds of fields, and one process has the room', async () => {
   const [one, other] = await two()
@@ -91,20 +48,35 @@ test('permissions, rules and reauthorize hold for a client of any server', async
   await room.close()
 })
 
-test('a request that pretends to be forwarded is refused', async () => {
-  const [one] = await two({ authorize: () => false })
-  const room = await one.server.open('a')
-  for (const key of ['', '0'.repeat(32), 'é'.repeat(32)])
-    for (const name of ['a', 'b'])
-      expect(
-        String(
-          await once(
-            new WebSocket(`${one.url}/${name}`, ['meldkit.1'], { headers: { 'meldkit-room-key': key } }),
-            'error',
-          ),
-        ),
-      ).toContain('410')
-  await room.close()
+test('a forwarded request needs the signature of a live process, for this room and these permissions', async () => {
+  const [one, other] = await two({ authorize: () => ({}) })
+  const signed = new Promise<string>(resolve =>
+    one.http.on('upgrade', ({ headers }) => headers['meldkit-forward'] && resolve(String(headers['meldkit-forward']))),
+  )
+  for (const server of [one, other]) await server.join('a')
+  await one.join('b')
+  const [from, to, permissions, signature] = (await signed).split(' ')
+  const statusOf = async (room: string, headers: Record<string, string>) =>
+    String(await once(new WebSocket(`${one.url}/${room}`, ['meldkit.1'], { headers }), 'error')).slice(-3)
+  const forwarded = (room: string, ...words: unknown[]) => statusOf(room, { 'meldkit-forward': words.join(' ') })
+  expect([
+    await forwarded('b', from, to, permissions, signature),
+    await forwarded('a', from, to, `${permissions}A`, signature),
+    await forwarded('a', from, to, permissions, 'é'.repeat(43)),
+    await forwarded('a', 'stranger', to, permissions, signature),
+    await forwarded('a'),
+    await statusOf('a', { 'meldkit-room-key': 'of release 0.1' }),
+  ]).toEqual(['403', '403', '403', '503', '421', '503'])
+})
+
+test('a process that forwards does not load the room', async () => {
+  const engine = memoryEngine()
+  await (await member(engine)).join('a')
+  const relay = engine.relay()
+  const follow = vi.fn(relay.follow)
+  const late = await member({ relay: () => ({ ...relay, follow }) })
+  await late.join('a')
+  expect(follow.mock.calls.map(([stream]) => stream)).toEqual(['rooms/rooms/~notices'])
 })
 
 test('a room moves when its server closes, and a store of open follows it', async () => {
@@ -123,7 +95,7 @@ test('a room moves when its server closes, and a store of open follows it', asyn
 })
 
 test.each([false, true])('a server that was taken for dead sells nothing twice (deaf: %s)', async isDeaf => {
-  const [one, other] = await two()
+  const [one, other] = await two({ clock: hurried(500) })
   const ann = await one.join('a')
   await ann.stock.update(() => 1, deadline)
   Object.assign(one.faults, { refusesOthers: true, isDeaf })
@@ -131,18 +103,17 @@ test.each([false, true])('a server that was taken for dead sells nothing twice (
   expect(await bob.stock.update(sellOne, deadline)).toMatchObject({ value: 0 })
   if (!isDeaf) await until(() => one.server.openRooms().length === 0)
   ann.cart.change(cart => cart.add('milk'))
-  expect(await ann.stock.update(sellOne, deadline).catch(() => failed('sold out'))).not.toMatchObject({ kind: 'ok' })
+  const second = ann.stock.update(sellOne, deadline).catch(() => failed('sold out'))
+  await until(() => one.server.openRooms().length === 0)
+  one.faults.isDeaf = false
+  expect(await second).not.toMatchObject({ kind: 'ok' })
   await until(() => bob.cart.value.has('milk'))
-  expect(one.errors.splice(0).join()).toContain('has lost the room "a"')
+  expect(one.errors.splice(0).join()).toContain(isDeaf ? 'has lost the room "a"' : 'cannot reach this one')
+  expect(other.server.status().takeovers).toBe(1)
 })
 
 test('a busy server keeps its rooms, and a silent one loses them', async () => {
-  const clock: Clock = {
-    ...systemClock,
-    monotonicMs: () => 50 * systemClock.monotonicMs(),
-    after: (ms, ...rest) => systemClock.after(ms === 500 ? 10 : ms, ...rest),
-  }
-  const [one, other] = await two({ clock })
+  const [one, other] = await two({ clock: hurried(500) })
   await one.join('a')
   one.faults.ignored = '/rooms/a'
   const bob = await connect(`${other.url}/a`)
@@ -154,6 +125,7 @@ test('a busy server keeps its rooms, and a silent one loses them', async () => {
   one.faults.isDeaf = true
   expect(await bob.synced(deadline)).toMatchObject({ kind: 'ok' })
   expect(other.server.openRooms()).toEqual(['a'])
+  one.faults.isDeaf = false
   await one.server.close()
   one.errors.length = other.errors.length = 0
 })
@@ -185,18 +157,9 @@ test('while the engine is away, open rooms go on without promising anything, and
   expect(receipt.state().by).toEqual([])
   await expect(one.server.open('b')).rejects.toThrow('cannot open')
   await expect(one.server.reauthorize({ room: 'b' })).rejects.toThrow('may not have been notified')
+  expect(one.server.status()).toMatchObject({ isReady: false, unsavedWrites: 1 })
   engine.heal()
   expect(await receipt.reached('majority', deadline)).toMatchObject({ kind: 'ok' })
   expect(one.errors.splice(0).join()).toContain('which will be retried')
-})
-
-test('when the engine has lost everything, clients bring their data back', async () => {
-  const [one, other, engine] = await two()
-  const ann = await one.join('a')
-  await ann.cart.change(cart => cart.add('milk')).reached('majority', deadline)
-  engine.lose()
-  expect(await ann.cart.change(cart => cart.add('tea')).reached('majority', deadline)).toMatchObject({ kind: 'ok' })
-  const bob = await other.join('a')
-  await until(() => items(bob).join() === 'milk,tea')
-  one.errors.length = 0
+  await until(() => one.server.status().isReady)
 })

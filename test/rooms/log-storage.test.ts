@@ -1,12 +1,11 @@
 // When the owner of a room may take a snapshot of its stream.
 
 import { failed, ok } from 'meldkit'
-import type { RelayEngine, RelayListener, Storage, StorageSession } from 'meldkit/store'
+import type { RelayEngine, RelayListener, StorageSession } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { claimRoom } from '../../src/rooms/log-storage'
 import { encodeEntry } from '../../src/rooms/room-log'
-import { systemClock } from '../../src/store/platform'
-import { until } from './support'
+import { hurried, until } from './support'
 
 /** Claims a room in an engine whose stream gets what `delivered` makes of each message, all at once. */
 async function claimed(delivered: (message: Uint8Array, count: number) => readonly Uint8Array[]) {
@@ -33,8 +32,10 @@ async function claimed(delivered: (message: Uint8Array, count: number) => readon
     async close() {},
   }
   const self = { key: 'a', address: 'ws://a' }
-  const claim = { engine, self, stream: 'room', clock: systemClock, replaces: '', lost() {}, onError() {} }
-  const session = (await ((await claimRoom(claim)) as Storage).open()) as StorageSession
+  const session = (await claimRoom({
+    ...{ engine, stream: 'room', clock: hurried(5000), replaces: '', revision: 0 },
+    ...{ next: () => self, mayReplace: async () => false, won() {}, lost() {}, closed() {}, onError() {} },
+  })) as StorageSession
   const write = (length: number) => session.write([{ key: 'x', value: new Uint8Array(length) }])
   return { session, write, saveSnapshot, count: () => count }
 }

@@ -307,14 +307,12 @@ describe('the storage of a server', () => {
 
   test('is not merged into a room that waited for it', async () => {
     const shared = memoryStorage()
-    const { server, errors } = await serve({ idle: 0, storage: () => shared })
-    const [x, y] = [await server.open('x'), await server.open('y')]
+    const { server } = await serve({ idle: 0, storage: () => shared })
+    const x = await server.open('x')
+    const y = server.open('y').catch(String)
     x.cart.change(cart => cart.add('of x'))
     await x.close()
-    await until(() => errors.length > 0)
-    expect([items(y), roomOf(shared)]).toEqual([[], 'x'])
-    await server.close()
-    expect(errors.splice(0)[0]).toMatchObject({ message: expect.stringContaining('"x", not to "y"') })
+    expect([await y, roomOf(shared)]).toEqual([expect.stringContaining('"x", not to "y"'), 'x'])
   })
 
   test('is not loaded for another room, unless its name is removed', async () => {

@@ -75,6 +75,27 @@ describe('authorize', () => {
     await expect(server.reauthorize({ id: 'ann' } as never)).rejects.toThrow('expected a filter')
   })
 
+  test.each([
+    [{ room: 'a' }, ['a ann admin', 'a bob admin']],
+    [{ user: { id: 'ann', role: 'admin' } }, ['a ann admin']],
+    [{ room: 'b', user: { id: 'ann' } }, ['b ann guest']],
+  ])('reauthorize(%j) asks again about its clients, and no others', async (filter, wanted) => {
+    const asked: string[] = []
+    const { server, join } = await serve({
+      authorize({ credentials }) {
+        asked.push(credentials)
+        const [, id = '', role = ''] = credentials.split(' ')
+        return { user: { id, role }, write: true }
+      },
+    })
+    const all = ['a ann admin', 'a bob admin', 'b ann guest']
+    const clients = await Promise.all(all.map(credentials => join(credentials[0]!, { credentials })))
+    asked.length = 0
+    await server.reauthorize(filter)
+    await Promise.all(clients.map(({ cart }) => cart.change(edit => edit.add('x')).reached('accepted', deadline)))
+    expect(asked.sort()).toEqual(wanted)
+  })
+
   test('one user cannot take the name of another who is connected', async () => {
     const { join, url } = await serve({ authorize: ({ credentials: id }) => ({ user: { id } }) })
     const ann = await join('a', { replica: 'phone', credentials: 'ann' })
@@ -111,11 +132,14 @@ describe('credentials', () => {
     }
     await passUntil(() => server.openRooms().length > 0)
     const ann = await joining
+    const room = await server.open('a')
     await time.pass(47 * 3_600_000)
+    // A change that arrives shows that no reconnect is still under way.
+    ann.cart.change(cart => cart.add('tea'))
+    await passUntil(() => room.cart.value.has('tea'))
     expect(asked).toEqual([undefined])
     await time.pass(3_601_000)
     ann.cart.change(cart => cart.add('milk'))
-    const room = await server.open('a')
     await passUntil(() => room.cart.value.has('milk'))
     expect(asked).toEqual([undefined, undefined, 'the token has expired'])
   })

@@ -64,6 +64,14 @@ test.each<[string, (entry: LogEntry, owner: string) => LogEntry]>([
   expect(fc.check(law(mutant), { numRuns: 500, endOnFailure: true }).failed).toBe(true)
 })
 
+test('a takeover drops the first parts of a write', () => {
+  const state = emptyLog()
+  const [half] = entriesOf('a', 0, [{ key: 'x', value: new Uint8Array(999).fill(3) }], 300)
+  const next = entriesOf('b', 0, [{ key: 'y', value: Uint8Array.of(1) }], 300)
+  for (const entry of [claim('a'), half!, claim('b', 'a'), ...next]) applyEntry(state, entry)
+  expect([...state.records.keys()]).toEqual(['y'])
+})
+
 const records = new Map([
   ['replica', Uint8Array.of(1, 2)],
   ['eventual/1', new Uint8Array()],

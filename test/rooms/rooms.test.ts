@@ -1,17 +1,20 @@
 // Rooms are opened on demand, kept apart, saved and closed.
 
 import { once } from 'node:events'
-import { rooms } from 'meldkit/rooms'
+import { type RoomsOptions, rooms } from 'meldkit/rooms'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
+import { savedStorage } from '../../src/rooms/saved-storage'
+import { systemClock } from '../../src/store/platform'
 import {
   connect,
   deadline,
   gate,
+  hurried,
   items,
   type Options,
   pause,
@@ -85,6 +88,23 @@ describe('a room', () => {
     expect((await server.open('a')).cart.value.size).toBe(20)
   })
 
+  test('stays open without clients while its storage fails', async () => {
+    const [storage, onClose] = [memoryStorage(), vi.fn()]
+    const clock = hurried(100, 1000)
+    const after = vi.spyOn(clock, 'after')
+    const { join, server } = await serve({ idle: 0, storage: () => storage, onClose, clock })
+    const ann = await join('a')
+    storage.failWith(new Error('disk full'))
+    await ann.cart.change(cart => cart.add('milk')).reached('accepted', deadline)
+    await ann.close()
+    after.mockClear()
+    await until(() => onClose.mock.calls.length > 0 || after.mock.calls.filter(([ms]) => ms === 100).length > 25)
+    expect([server.openRooms(), onClose.mock.calls]).toEqual([['a'], []])
+    storage.failWith(undefined)
+    await until(() => server.openRooms().length === 0)
+    expect(items(await join('a'))).toEqual(['milk'])
+  })
+
   test('is released when its client leaves while it loads', async () => {
     const loading = gate()
     const [load, onClose] = [vi.fn(() => loading.opened.then(() => null)), vi.fn()]
@@ -121,13 +141,6 @@ describe('a room', () => {
     const ann = await join('a')
     for (const item of ['milk', 'tea']) await ann.cart.change(cart => cart.add(item)).reached('majority', deadline)
     expect(items(await server.open('a'))).toEqual(['milk', 'tea'])
-  })
-
-  test('survives hooks that fail', async () => {
-    const { join, errors } = await serve({ onChange: () => Promise.reject(new Error('index is down')) })
-    const ann = await join('a')
-    expect(await ann.cart.change(cart => cart.add('milk')).reached('accepted', deadline)).toMatchObject({ kind: 'ok' })
-    expect(errors.splice(0)).toEqual([new Error('index is down')])
   })
 
   test('does not get the storage of a room whose name differs only in case', async () => {
@@ -169,7 +182,7 @@ describe('load and save', () => {
   test('a receipt and a strong update wait for save, and a failed save is retried', async () => {
     const { hooks, rows } = table()
     let isDown = true
-    const save: Options['save'] = (...args) => (isDown ? Promise.reject(new Error('down')) : hooks.save(...args))
+    const save: RoomsOptions['save'] = (...args) => (isDown ? Promise.reject(new Error('down')) : hooks.save(...args))
     const { join, errors, server } = await serve({ load: hooks.load, save, saveAfter: 0, idle: 0 })
     const ann = await join('a')
     const receipt = ann.cart.change(cart => cart.add('milk'))
@@ -183,6 +196,21 @@ describe('load and save', () => {
     await until(() => server.openRooms().length === 0)
     expect(items(await join('a'))).toEqual(['milk'])
     errors.length = 0
+  })
+
+  test('saves never overlap, so an older one cannot land last', async () => {
+    const slow = gate()
+    const save = vi.fn().mockReturnValueOnce(slow.opened)
+    const session = savedStorage('a', undefined, { save, afterMs: 0, clock: systemClock, onError() {} })
+    const write = (byte: number) => session.write([{ key: 'x', value: Uint8Array.of(byte) }])
+    const first = write(1)
+    await until(() => save.mock.calls.length > 0)
+    const second = write(2)
+    await pause(20)
+    expect(save).toHaveBeenCalledTimes(1)
+    slow.open()
+    await Promise.all([first, second])
+    expect(save.mock.calls.map(([, , revision]) => revision)).toEqual([1, 2])
   })
 
   test('many changes are one save, and closing the server saves', async () => {
@@ -300,6 +328,13 @@ test.each([
   [{ address: 'http://a/b' }, 'address must look like'],
   [{ path: 'rooms' }, 'path must look like'],
   [{ idle: 'soon' }, 'soon'],
+  [{ remove() {} }, 'remove belongs to load and save'],
+  [{ budget: { memory: 1 } }, 'budget must be an object with memoryBytesMax or bufferBytesMax'],
+  [{ rateLimits: { user: { messages: 0 } } }, 'rateLimits.user.messages must be a number of at least 5'],
+  [{ feeds: { sql: {} } }, 'needs fields, position and apply'],
+  [{ feeds: { sql: { fields: ['here'], position() {}, apply() {} } } }, 'cannot copy "here"'],
+  [{ storage: 'postgres://ann:secret@db' }, /^(?!.*secret).*storage must be a function/],
+  [{ address: 'https://ann:secret@a/b' }, /^(?!.*secret).*address must look like/],
   [{ rules: { cart() {} } }, 'must come from rulesOf'],
   [{ server: {} }, 'rooms needs either port or server'],
 ])('the option %o is rejected', async (options, message) => {

@@ -1,10 +1,11 @@
 // Servers of rooms and their clients, on loopback. Everything is closed after its test.
 
-import { type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
-import { open, type Store, type StoreOptions } from 'meldkit/store'
+import { type RoomServer, type RoomServerOptions, rooms } from 'meldkit/rooms'
+import { type Clock, open, type Store, type StoreOptions } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
+import { systemClock } from '../../src/store/platform'
 import { schema } from './schema'
 
 export { pause, until } from '../store/support'
@@ -12,15 +13,15 @@ export { pause, until } from '../store/support'
 export { schema }
 export type Schema = typeof schema
 export type Client = Store<Schema>
-export type Options = RoomsOptions<Schema, { id: string; role?: string }>
+export type Options = RoomServerOptions<Schema, { id: string; role?: string }>
 
 export const deadline = { deadline: '30s' } as const
 
 /** Starts a server. Errors that a test leaves in `errors` fail it. */
-export async function serve(options: Options = {}) {
+export async function serve(options: Options = {}, own: Schema = schema) {
   const errors: unknown[] = []
   const where = options.server ? {} : { port: 0, host: '127.0.0.1' }
-  const server = await rooms(schema, { ...where, onError: error => void errors.push(error), ...options })
+  const server = await rooms(own, { ...where, onError: error => void errors.push(error), ...options })
   onTestFinished(async () => {
     await server.close()
     expect(errors).toEqual([])
@@ -74,6 +75,27 @@ export function table() {
   }
   return { rows, hooks }
 }
+
+/** Hooks that keep rooms as a database does, with compare-and-set. */
+export function revisionTable() {
+  const rows = new Map<string, { bytes: Uint8Array; revision: number }>()
+  const hooks = {
+    load: (room: string) => rows.get(room)?.bytes,
+    save(room: string, bytes: Uint8Array, revision: number) {
+      if ((rows.get(room)?.revision ?? 0) >= revision) throw new Error('stale')
+      rows.set(room, { bytes, revision })
+    },
+    remove: (room: string) => rows.delete(room),
+    list: () => rows.keys(),
+  }
+  return { rows, hooks }
+}
+
+/** A clock whose timers of these lengths are 25 times as fast. Others keep their time, so a slow machine causes no timeouts. */
+export const hurried = (...lengths: number[]): Clock => ({
+  ...systemClock,
+  after: (ms, ...rest) => systemClock.after(lengths.includes(ms) ? ms / 25 : ms, ...rest),
+})
 
 /** A promise that a test resolves. */
 export function gate() {

@@ -8,6 +8,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/compare'
+import { systemClock } from '../../src/store/platform'
 import { deadline, items, serve, table, until } from './support'
 
 test('a version is saved, listed, read, compared, restored and removed, also after a restart', async () => {
@@ -43,6 +44,16 @@ test('a version is saved, listed, read, compared, restored and removed, also aft
   await expect(versions.restore(draft.id, ['stock'] as never)).rejects.toThrow(
     'eventual and causal fields (cart, note)',
   )
+})
+
+test('versions keep their order when the clock goes back', async () => {
+  let behindMs = 0
+  const { server } = await serve({ clock: { ...systemClock, wallMs: () => Date.now() - behindMs } })
+  for (const name of ['first', 'second', 'third']) {
+    await server.versions('a').save(name)
+    behindMs += 60_000
+  }
+  expect((await server.versions('a').list()).map(({ name }) => name)).toEqual(['first', 'second', 'third'])
 })
 
 test('each version costs its size, and removing it frees that', async () => {

@@ -7,7 +7,6 @@
 import type { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
@@ -17,6 +16,7 @@ import type { OriginCheck } from './origins'
 import { type Client, limitStranger, makeRoom } from './strangers'
 import { refuse, takeUpgrades } from './upgrades'
 import { closeNumbers, closeReason, codeOf, subprotocol } from './websocket'
+import { checkWs, newWebSocketServer, type RawData, type WebSocket, type WebSocketServer } from './ws'
 
 /** Options of `webSocketServer`. Pass either `port` or `server`. */
 export interface WebSocketServerOptions {
@@ -72,11 +72,14 @@ export interface WebSocketServerTransport extends Transport {
 export interface Subpaths {
   /** Returns a status that refuses a request, or `trusted` to skip the check of its origin. */
   readonly screen: (request: IncomingMessage) => number | 'trusted' | undefined
+  /** True if a worker of `node:cluster` must not share the port with the others. */
+  readonly isExclusive?: boolean
 }
 
 /** @throws InvariantError `argument` unless exactly one of `port` and `server` is given. */
 export function webSocketListener(options: WebSocketServerOptions, subpaths?: Subpaths): WebSocketServerTransport {
   const { port, server, host = '', path, connectionsMax = 1024, requestMs = 10_000 } = options
+  checkWs()
   if ((port === undefined) === (server === undefined))
     throw new InvariantError(
       'argument',
@@ -118,7 +121,8 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
         },
       })
       const unwatch = isGuarded ? () => {} : requests.watch(http)
-      if (own !== undefined) await untilListening(own.listen(port, options.host))
+      if (own !== undefined)
+        await untilListening(own.listen({ port, host: options.host, exclusive: subpaths?.isExclusive }))
       listening = own
       return async () => {
         listening = undefined
@@ -137,7 +141,7 @@ const upgraders = new Map<number, WebSocketServer>()
 function upgraderFor(frameBytesMax: number): WebSocketServer {
   const known = upgraders.get(frameBytesMax)
   if (known !== undefined) return known
-  const made = new WebSocketServer({
+  const made = newWebSocketServer({
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,

@@ -4,6 +4,7 @@
  * The member that a peer is connected to does this, since only that one knows its rights. Other members believe it.
  */
 
+import { heapSize } from '../../core/base/heap-size'
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
 import { valuesEqual } from '../../core/codec/value'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
@@ -68,7 +69,8 @@ export function filteredChange(
   // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.
   const names = data.length > 0 ? data : namesIn(key, found)
   const before = () => found ?? {}
-  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {}, before })
+  const growth = () => heapSize(asked) - heapSize(found)
+  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {}, before, growth })
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 

@@ -220,7 +220,8 @@ function writeGathered(context: StepContext, { of, type, isVolatile }: ClassSett
   if (next === undefined) return
   const { record, bytes, replaced } = next
   const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
-  setDisk(context, of, writingOf(disk, { token, record, replaced, seen: confirmedOf(context, of).seen }))
+  const { seen, state } = confirmedOf(context, of)
+  setDisk(context, of, writingOf(disk, { token, record, replaced, seen, state }))
 }
 
 /** All writes up to a token are on disk. */

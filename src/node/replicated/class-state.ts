@@ -63,4 +63,6 @@ export interface Writing<T extends AnyCrdt> {
   readonly replaced: readonly DiskRecord<T>[]
   /** What the disk has afterwards. */
   readonly seen: CausalContext
+  /** The state with these dots, for the feeds of a room. */
+  readonly state: unknown
 }

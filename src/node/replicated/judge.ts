@@ -2,14 +2,18 @@
  * Applies a store's change filter to a peer's eventual or causal changes, and reports a peer's rejection.
  */
 import { show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
 import { once } from '../../core/base/memo'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
+import { bytesOf } from '../sync/item-size'
 import type { Rejected, Rejection } from '../sync/rejection'
 import type { Versions } from '../sync/sync'
+
+const smallBytes = 1024
 
 /** Returns the reason and the fields at fault, or undefined if the change is allowed. */
 export function judge(
@@ -20,7 +24,10 @@ export function judge(
   { before, after }: Versions<AnyCrdt>,
   delta?: Delta<AnyCrdt>,
 ): Rejection | undefined {
-  const change = incomingOf(of, from, type, before, after, delta)
+  // Counting takes longer than a keystroke does.
+  const growth = (): number =>
+    delta && bytesOf(type, delta.state) < smallBytes ? smallBytes : heapSize(after.state) - heapSize(before.state)
+  const change = Object.assign(incomingOf(of, from, type, before, after, delta), { growth })
   const reason = filter(change)
   if (reason === undefined) return undefined
   // Most callers only search for the first rejected change, and need no fields.

@@ -68,7 +68,8 @@ export interface Received {
 /** Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice `messageBytesMax`. */
 export class FrameReader {
   #next = 0
-  #parts: Uint8Array = nothing
+  /** The buffer of an unfinished message. */
+  parts: Uint8Array = nothing
   #partsLength = 0
 
   constructor(private readonly limits: FrameLimits) {}
@@ -91,13 +92,13 @@ export class FrameReader {
     if (length > messageBytesMax)
       throw new DecodeError('limit', frameHeaderBytes, `a message of at most ${messageBytesMax} bytes`, length)
     if (this.#partsLength === 0 && !isPart) return { kind, body }
-    let parts = this.#parts
+    let { parts } = this
     if (length > parts.length) {
       parts = new Uint8Array(Math.min(Math.max(length, 2 * parts.length), messageBytesMax))
-      parts.set(this.#parts)
+      parts.set(this.parts)
     }
     parts.set(body, this.#partsLength)
-    this.#parts = isPart ? parts : nothing
+    this.parts = isPart ? parts : nothing
     this.#partsLength = isPart ? length : 0
     return isPart ? undefined : { kind, body: parts.subarray(0, length) }
   }

@@ -4,6 +4,7 @@
  * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
  */
 import type { Connection } from '../adapter'
+import { roomNameIn } from '../own-room'
 import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './grant'
 import type { Hello } from './hello'
 import type { Gate, Link } from './link'
@@ -52,13 +53,17 @@ function decide(link: Link, answer: Admission): void {
 }
 
 function tell(link: Link): void {
-  const { given, knowsPermissions } = link
+  const { given, knowsPermissions, level } = link
+  const room = link.setup.own?.room
   // An earlier release would take hidden fields for missing ones.
   if (!knowsPermissions && Array.isArray(given?.read))
     link.stop(
       'this client can read only some fields, which its release of Meldkit does not support: update it',
       'refused',
     )
+  // It does not remember its room, so it could bring the deleted data back.
+  else if (level < 2 && room !== undefined && roomNameIn(room) !== room)
+    link.stop('Update Meldkit: this client may have the data of a deleted room with this name.', 'refused')
   else if (knowsPermissions && link.told !== given) {
     link.told = given
     link.write('permissions', encodeGrant(given))

@@ -6,6 +6,7 @@
 import { byteReader } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
+import { checkedRoom } from './grant'
 
 /** The handshake that each peer sends first. `authorize` receives it. */
 export interface Hello {
@@ -21,6 +22,11 @@ export interface Hello {
   readonly credentials: string
 }
 
+/** A hello with the room of a client that has one. A room server can then refuse the client of a deleted room before it opens it. */
+export interface RoomHello extends Hello {
+  readonly room?: string | undefined
+}
+
 /** The version of the messages of `node/wire/wire.ts`. */
 export const protocol = 1
 
@@ -30,12 +36,13 @@ export const helloBytesMax = 16_384
 const nameLengthMax = 1024
 
 /** The bytes of a hello. */
-export function encodeHello({ protocol, store, name, life, credentials }: Hello): Uint8Array {
+export function encodeHello({ protocol, store, name, life, credentials, room }: RoomHello): Uint8Array {
   const writer = byteWriter()
   writer.uint(protocol)
   // A peer of another protocol can read the number, and needs nothing else.
   for (const text of [store, name, credentials]) writer.value(text)
   writer.uint(life)
+  if (room !== undefined) writer.value(room)
   return writer.copy()
 }
 
@@ -44,7 +51,7 @@ export function encodeHello({ protocol, store, name, life, credentials }: Hello)
  *
  * @throws DecodeError `version` when it speaks another protocol, `limit` when it is too long, else what is malformed.
  */
-export function decodeHello(bytes: Uint8Array, protocol: number): Hello {
+export function decodeHello(bytes: Uint8Array, protocol: number): RoomHello {
   if (bytes.length > helloBytesMax)
     throw new DecodeError('limit', 0, `a hello of at most ${helloBytesMax} bytes`, bytes.length)
   const reader = byteReader(bytes, 0, bytes.length)
@@ -59,6 +66,7 @@ export function decodeHello(bytes: Uint8Array, protocol: number): Hello {
     return text
   }) as [string, string, string]
   const life = reader.uint()
+  const room = reader.offset() < bytes.length && { room: checkedRoom(reader.value()) }
   if (reader.offset() < bytes.length) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
-  return { protocol, store, name, life, credentials }
+  return { protocol, store, name, life, credentials, ...room }
 }

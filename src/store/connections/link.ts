@@ -9,7 +9,7 @@ import { escapeControls } from '../../core/base/escape'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
-import type { OwnRoom } from '../own-room'
+import { type OwnRoom, otherRoom } from '../own-room'
 import { Queue } from '../queue'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
 import { checkedRoom, decodeGrant, encodeWelcome, type Grant, roomLengthMax, senderOf } from './grant'
@@ -196,6 +196,11 @@ export class Link {
     return bytes
   }
 
+  /** Returns the memory of the frames that wait, and of an unfinished message. */
+  inputBytes(): number {
+    return this.#inboxBytes + this.#reader.parts.length
+  }
+
   isWaiting(): boolean {
     return this.stage !== 'admitting' && this.stage !== 'closed' && this.#inboxBytes > 0
   }
@@ -226,9 +231,8 @@ export class Link {
     if (own === undefined || own === theirs) return
     if (theirs !== undefined) {
       const [kept, other] = this.isIncoming ? [theirs, own] : [own, theirs]
-      const reason = `data of the room "${kept}" cannot sync with the room "${other}": use one storage and one channel per room`
       // An equal, such as a tab, may return with another room.
-      this.#end(reason, this.connection.isIncoming === undefined ? 'refused' : 'final', true)
+      this.#end(otherRoom(kept, other), this.connection.isIncoming === undefined ? 'refused' : 'final', true)
       return
     }
     // Frames keep their order, so the peer learns the room before it receives any of its data.
@@ -294,7 +298,10 @@ export class Link {
     this.stage = 'admitting'
     const send = (credentials: string): void => {
       if (this.stage === 'closed') return
-      this.write('hello', encodeHello({ ...setup.self, store: connection.storeName ?? setup.self.store, credentials }))
+      const store = connection.storeName ?? setup.self.store
+      // Tabs of earlier releases would refuse a room. A server that has announced one can read it.
+      const room = connection.isIncoming === false ? setup.own?.room : undefined
+      this.write('hello', encodeHello({ ...setup.self, store, credentials, room }))
       next()
     }
     const credentials = setup.credentials(connection)

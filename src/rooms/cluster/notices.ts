@@ -1,0 +1,187 @@
+/**
+ * The one stream that all processes of a cluster follow: it carries signs of life, the owners of rooms and changed permissions.
+ *
+ * A process ignores everything before its own first message. So what it receives comes from processes that use this very engine
+ * now, even if the engine holds a restored backup.
+ */
+
+import { byteReader } from '../../core/codec/byte-reader'
+import { byteWriter } from '../../core/codec/byte-writer'
+import { DecodeError } from '../../core/codec/decode-error'
+import { sizeOfValue } from '../../core/codec/size-writer'
+import type { Json } from '../../core/codec/value'
+import { StorageError } from '../../store/adapter'
+import type { LogSource } from '../log-reader'
+import type { ClientFilter } from '../options'
+import { ignore, type Signal, signal, sleep, within } from '../waiting'
+import type { Profile } from './profile'
+
+export type Notice =
+  /** The sender has started, or has missed notices. Every process answers with `alive`, and with `owns` for each of its rooms. */
+  | { readonly kind: 'hello'; readonly profile: Profile }
+  | { readonly kind: 'alive'; readonly profile: Profile; readonly address: string | null }
+  /** Asks a process for `alive`. `shared` is an address of it at which another process has answered. */
+  | { readonly kind: 'ask'; readonly to: string; readonly shared: string | null }
+  | { readonly kind: 'closing' | 'left' }
+  /** The sender has won a claim, has replaced a claim, or has closed the room. `revision` is 0 unless the room has strong data. */
+  | { readonly kind: 'owns' | 'moved'; readonly room: string; readonly key: string }
+  | { readonly kind: 'closed'; readonly room: string; readonly key: string; readonly revision: number }
+  /** Asks an owner to save and close a room. */
+  | { readonly kind: 'want'; readonly room: string; readonly key: string; readonly isUnreachable: boolean }
+  | { readonly kind: 'reauthorize'; readonly filter: ClientFilter }
+
+/** One message of the stream. */
+interface Batch {
+  readonly from: string
+  readonly number: number
+  readonly notices: readonly Notice[]
+}
+
+export interface NoticesHost extends LogSource {
+  /** The id of this process. */
+  readonly self: string
+  readonly hello: Notice
+  /** Receives the notices of all processes, including this one. */
+  readonly receive: (notice: Notice, from: string) => void
+  /** Called when notices may have been lost. */
+  readonly missed: () => void
+}
+
+export interface Notices {
+  /** Resolves once the notice has been read back. @throws StorageError when the engine does not confirm it. */
+  readonly send: (notice: Notice) => Promise<void>
+  /** Sends a notice without waiting. If it is lost, the next hello replaces it. */
+  readonly tell: (notice: Notice) => void
+  /** The first hello. Resolves to true if the stream had earlier messages. */
+  readonly joined: Promise<boolean>
+  /** Returns why the engine cannot be used now. */
+  readonly problem: () => string | undefined
+  readonly stop: () => void
+}
+
+const answerMs = 5000
+const retryMs = 500
+/** Every engine takes messages of this size. */
+const batchBytesMax = 32 * 1024
+/** An empty snapshot lets the engine drop old notices. All processes count from a snapshot, so they take it at the same position. */
+const kilobytesPerSnapshot = 1000
+
+export function notices(host: NoticesHost): Notices {
+  const { engine, stream, clock, self } = host
+  const deadline = { deadlineMs: answerMs }
+  let queue: { readonly notice: Notice; readonly done?: (failure: string | undefined) => void }[] = []
+  let [unfollow, number, hasHistory] = [ignore, 0, false]
+  let [isFollowing, isSending, isStopped, needsHello] = [false, false, false, false]
+  let readBack: Signal<true> | undefined
+  let failure: string | undefined = 'There is no connection yet.'
+  let disconnected: string | undefined
+
+  async function follow(): Promise<string | undefined> {
+    const snapshot = await engine.loadSnapshot(stream, deadline)
+    if (snapshot.kind !== 'ok') return snapshot.reason
+    const first = number + 1
+    let [isLive, kilobytes] = [false, 0]
+    unfollow = await engine.follow(stream, snapshot.value?.upTo, {
+      message(bytes, upTo) {
+        kilobytes += Math.ceil(bytes.length / 1024)
+        if (kilobytes >= kilobytesPerSnapshot) {
+          kilobytes = 0
+          void engine.saveSnapshot(stream, { bytes: Uint8Array.of(0), upTo }, deadline)
+        }
+        const batch = batchIn(bytes)
+        isLive ||= batch?.from === self && batch.number >= first
+        hasHistory ||= !isLive
+        if (!isLive || batch === undefined) return
+        if (batch.from === self && batch.number === number) readBack?.resolve(true)
+        for (const notice of batch.notices) host.receive(notice, batch.from)
+      },
+      gap() {
+        isFollowing = false
+        needsHello = true
+        readBack?.resolve(true)
+        host.missed()
+        void sendAll()
+      },
+      connected(isConnected, reason = 'There is no connection.') {
+        disconnected = isConnected ? undefined : reason
+      },
+    })
+    isFollowing = true
+    if (isStopped) unfollow()
+    return undefined
+  }
+
+  /** Resolves to the reason if it fails. */
+  async function publish(all: readonly Notice[]): Promise<string | undefined> {
+    const writer = byteWriter()
+    writer.value({ from: self, number: ++number, notices: all } satisfies Batch as unknown as Json)
+    readBack = signal()
+    const sent = await engine.publish(stream, writer.copy(), deadline)
+    if (sent.kind !== 'ok') return sent.reason
+    const isRead = (await within(clock, answerMs, readBack.promise)) && isFollowing
+    return isRead ? undefined : 'A message was not read back.'
+  }
+
+  async function sendAll(): Promise<void> {
+    if (isSending) return
+    isSending = true
+    while (!isStopped && (needsHello || queue.length > 0)) {
+      let bytes = 0
+      const end = queue.findIndex(({ notice }) => {
+        bytes += sizeOfValue(notice as Json)
+        return bytes > batchBytesMax
+      })
+      const taken = queue.splice(0, end < 0 ? queue.length : Math.max(1, end))
+      const all = [...(needsHello ? [host.hello] : []), ...taken.map(({ notice }) => notice)]
+      needsHello = false
+      failure = (isFollowing ? undefined : await follow()) ?? (await publish(all))
+      for (const { done } of failure === undefined ? taken : [...taken, ...queue.splice(0)]) done?.(failure)
+      needsHello ||= failure !== undefined
+      if (failure !== undefined) await sleep(clock, retryMs)
+    }
+    isSending = false
+  }
+
+  function send(notice: Notice): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const done = (reason: string | undefined): void => {
+        if (reason === undefined) resolve()
+        else
+          reject(
+            new StorageError('failed', `The other processes may not have been notified. ${engine.label}: ${reason}`),
+          )
+      }
+      if (isStopped) return done('The engine is closed.')
+      queue.push({ notice, done })
+      void sendAll()
+    })
+  }
+
+  return {
+    send,
+    tell(notice) {
+      queue.push({ notice })
+      void sendAll()
+    },
+    joined: send(host.hello).then(() => hasHistory),
+    problem: () => disconnected ?? failure,
+    stop() {
+      isStopped = true
+      unfollow()
+      readBack?.resolve(true)
+      for (const { done } of queue) done?.('The engine is closed.')
+      queue = []
+    },
+  }
+}
+
+/** Returns undefined for a message of another release. */
+function batchIn(bytes: Uint8Array): Batch | undefined {
+  try {
+    const batch = byteReader(bytes, 0, bytes.length).value() as Batch | null
+    return Array.isArray(batch?.notices) ? batch : undefined
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
+  }
+}

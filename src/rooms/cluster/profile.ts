@@ -1,0 +1,30 @@
+/** What a process tells the others about itself, and which of two processes should own a room. */
+
+import { createHash } from 'node:crypto'
+import type { Plan } from '../../store/plan'
+import { versionsOf } from '../../store/versions'
+import type { RoomServerOptions } from '../options'
+
+export interface Profile {
+  readonly startedMs: number
+  /** 2 with rules, 1 with other checks, hooks or feeds, and 0 for a process that only opens rooms, such as a job. */
+  readonly guard: number
+  /** A hash of its schema, the source text of its rules, its feeds and its `version`. */
+  readonly code: string
+  /** For the secret that it shares with each other process. The engine never holds that secret. */
+  readonly publicKey: string
+}
+
+export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: number, publicKey: string): Profile {
+  const { rules, authorize, onOpen, onChange, feeds = {}, version } = options
+  const texts = [...(rules?.byField ?? [])].map(([field, rule]) => `${field} ${rule}`).sort()
+  const fed = Object.entries(feeds).map(([name, { fields }]) => `${name} ${fields}`)
+  const content = JSON.stringify([versionsOf(plan).description, texts, fed.sort(), version])
+  const guard = texts.length > 0 ? 2 : authorize || onOpen || onChange || fed.length > 0 ? 1 : 0
+  return { startedMs, guard, code: createHash('sha256').update(content).digest('base64url'), publicKey }
+}
+
+/** Returns true if a process takes rooms over from another. It never holds both ways, and equal processes leave each other alone. */
+export function outranks(a: Profile, b: Profile): boolean {
+  return a.guard === b.guard ? a.code !== b.code && a.startedMs > b.startedMs : a.guard > b.guard
+}

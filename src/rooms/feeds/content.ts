@@ -1,0 +1,149 @@
+/** The saved content of a room: the values of its fields, and the rows that differ between two versions of it. */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { eachDifference } from '../../core/collections/champ-diff'
+import type { Scalar } from '../../core/collections/key'
+import { decodeRecord, recordPrefix } from '../../guarantees/quorum/codec'
+import { copiesOf } from '../../guarantees/quorum/copy'
+import type { Schema } from '../../guarantees/schema'
+import { decodeAcceptor } from '../../guarantees/strong/codec'
+import { valueIn, versionsKnownTo } from '../../guarantees/strong/field-data'
+import type { RegisterValue } from '../../guarantees/strong/register-value'
+import { changedData } from '../../guarantees/strong/round'
+import { confirmedOf } from '../../node/outbox/context'
+import { schemasOf } from '../../node/schema/state'
+import type { RecordChange } from '../../store/adapter'
+import type { StoreContext } from '../../store/context'
+import { isVote } from '../../store/disk'
+import { openWithParts } from '../../store/open'
+import { storedName } from '../../store/own-name'
+import type { Field, LocalField } from '../../store/plan'
+import { behindView } from '../../types/champ-view'
+import { fieldView } from '../../types/contract'
+import { looksSame } from '../../types/looks-same'
+import type { StructState } from '../../types/struct'
+import { applyChanges, identityIn, type Records } from '../records'
+import { keptStorage, type Loaded } from '../saved-storage'
+import { ignore } from '../waiting'
+
+/** The states of both classes, and the records of strong and quorum fields. A room has one member, so its votes are final. */
+export interface Content {
+  readonly eventual: unknown
+  readonly causal: unknown
+  readonly votes: ReadonlyMap<string, Uint8Array>
+}
+
+/** Returns the content of a store that has just read these records. */
+export function contentOf(context: StoreContext, records: ReadonlyMap<string, Uint8Array>): Content {
+  const state = context.state()
+  const votes = new Map([...records].filter(([key]) => isVote(key)))
+  return { eventual: confirmedOf(state, 'eventual').state, causal: confirmedOf(state, 'causal').state, votes }
+}
+
+/** Returns the content after a write that the store has just started. */
+export function contentAfter(context: StoreContext, before: Content, changes: readonly RecordChange[]): Content {
+  const stateOf = (of: 'eventual' | 'causal'): unknown => {
+    const isWritten = changes.some(({ key, value }) => value && key.startsWith(of) && /^\w+\/(whole\/)?\d+$/.test(key))
+    return (isWritten && context.state()[of].disk.writing?.state) || before[of]
+  }
+  const voted = changes.filter(({ key }) => isVote(key))
+  const votes = voted.length === 0 ? before.votes : applyChanges(new Map(before.votes), voted)
+  return { eventual: stateOf('eventual'), causal: stateOf('causal'), votes }
+}
+
+/** A room that was opened on a copy of its records, and closed again. */
+export interface Copy {
+  readonly context: StoreContext
+  readonly content: Content
+  /** They include a room's initial export. */
+  readonly records: Records
+}
+
+/** Rejects if the schema cannot open the records. A store reads them, so that migrations apply as they do in a server. */
+export async function openCopy(schema: Schema, { records: given, exported }: Loaded): Promise<Copy> {
+  const records = new Map(given)
+  const storage = keptStorage(records)
+  const replica = storedName(storage) ?? 'server'
+  const limits = { sizeMax: Infinity, fieldBytesMax: Infinity, storeBytesMax: Infinity, writersMax: Infinity }
+  const options = { storage, replica, members: [replica], limits, onError: ignore }
+  const { store, context } = await openWithParts(schema, options, identityIn(records))
+  try {
+    if (exported !== undefined) store.import(exported)
+    return { context, content: contentOf(context, records), records }
+  } finally {
+    await store.close()
+  }
+}
+
+const isLocal = (field: Field): field is LocalField => 'of' in field
+
+const recordOf = ({ datum, key }: Field, { votes }: Content): Uint8Array | undefined =>
+  votes.get(datum.guarantee === 'strong' ? `strong/${key}` : recordPrefix + key)
+
+const decoded = /* @__PURE__ */ memoByIdentity((bytes: Uint8Array) => decodeAcceptor(bytes).value?.value ?? {})
+const registerIn = (bytes: Uint8Array | undefined): RegisterValue => (bytes ? decoded(bytes) : {})
+
+/** The values that were read from a record, since decoding a map costs as much as the map. */
+const valuesIn = /* @__PURE__ */ memoByIdentity((_: Uint8Array) => new Map<Field, unknown>())
+
+/** Returns the value of a field that is not weak. */
+export function fieldValue(context: StoreContext, field: Field, content: Content): unknown {
+  if (isLocal(field)) return fieldView(context.plan[field.of], content[field.of] as StructState, field.at)
+  const [state, bytes] = [context.state(), recordOf(field, content)]
+  const known = bytes ? valuesIn(bytes) : new Map<Field, unknown>()
+  if (known.has(field)) return known.get(field)
+  if (field.datum.guarantee === 'strong') known.set(field, valueIn(field, registerIn(bytes), versionsKnownTo(state)))
+  else {
+    const copies = copiesOf(field.type)
+    known.set(field, copies.shown(bytes && copies.decode(decodeRecord(bytes).copy, {}, schemasOf(state))))
+  }
+  return known.get(field)
+}
+
+/** The view of a map or a set. */
+type Keyed = ReadonlySet<Scalar> & Partial<Pick<ReadonlyMap<Scalar, unknown>, 'get'>>
+
+const isKeyed = (view: unknown): view is Keyed =>
+  view instanceof Map || view instanceof Set || (typeof view === 'object' && view !== null && !!behindView(view))
+
+/** The key of the one row that any other field has. */
+const wholeKey = ''
+
+export const keysIn = (view: unknown): Iterable<Scalar> => (isKeyed(view) ? view.keys() : [wholeKey])
+
+/** Returns undefined for a row that is absent. */
+export function rowIn(view: unknown, key: Scalar): unknown {
+  if (!isKeyed(view)) return view
+  return view.get ? view.get(key) : view.has(key) ? key : undefined
+}
+
+/** Returns the keys of the rows that differ. O(changed rows) if both states come from one store, and it never builds a long text. */
+export function changedKeys(context: StoreContext, field: Field, before: Content, after: Content): readonly Scalar[] {
+  if (isUnchanged(context, field, before, after)) return []
+  if (isLocal(field) && !isKeyed(fieldValue(context, field, emptyContent(context)))) return [wholeKey]
+  const [old, now] = [fieldValue(context, field, before), fieldValue(context, field, after)]
+  const [a, b] = [old, now].map(view => (isKeyed(view) ? behindView(view) : undefined))
+  const keys = new Set<Scalar>(a && a.show === b?.show ? [] : [...keysIn(old), ...keysIn(now)])
+  if (a && a.show === b?.show) eachDifference(a.map, b.map, key => keys.add(key))
+  return [...keys].filter(key => !looksSame(rowIn(old, key), rowIn(now, key)))
+}
+
+const emptyContent = ({ plan }: StoreContext): Content => ({
+  eventual: plan.eventual.bottom,
+  causal: plan.causal.bottom,
+  votes: new Map(),
+})
+
+function isUnchanged({ plan }: StoreContext, field: Field, before: Content, after: Content): boolean {
+  if (!isLocal(field)) {
+    const [old, now] = [recordOf(field, before), recordOf(field, after)]
+    // Each strong read writes a record, with the same data.
+    return (
+      old === now ||
+      (field.datum.guarantee === 'strong' && !changedData(registerIn(old), registerIn(now)).includes(field.name))
+    )
+  }
+  const [old, now] = [before[field.of], after[field.of]] as [StructState, StructState]
+  // A migration can derive a field from others.
+  return old === now || (old[field.at] === now[field.at] && !plan[field.of].children[field.at]?.[1].viewIn)
+}

@@ -1,0 +1,271 @@
+/**
+ * A room that is open in this process: its store, the hooks around it, and the transport that hands it clients.
+ *
+ * The store is the only member of its room, so it decides about strong and quorum data alone.
+ */
+
+import type { Schema } from '../guarantees/schema'
+import type { NodeState } from '../node/node-state'
+import { shownOf } from '../node/outbox/context'
+import type { Connection, ConnectionHandlers, RecordChange, Storage, Transport, TransportHost } from '../store/adapter'
+import type { Permissions } from '../store/connections/grant'
+import type { StoreContext } from '../store/context'
+import { saved } from '../store/node-instance'
+import { type Opened, openWithParts } from '../store/open'
+import type { StoreOptions } from '../store/options'
+import { roomNameIn } from '../store/own-room'
+import { shownFields } from '../store/plan'
+import type { Clock } from '../store/platform'
+import type { Store } from '../store/store'
+import type { StructState } from '../types/struct'
+import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
+import { changeReporter, type Lanes } from './hooks'
+import { type MemoryBudget, outOfMemory } from './memory-budget'
+import type { RoomServerOptions } from './options'
+import { identityIn, isTombstone } from './records'
+import type { Opener } from './registry'
+import type { Admitted, Holding, Room } from './room'
+import { type DiskOwner, RoomDisk } from './room-disk'
+import type { Loaded, RoomSession } from './saved-storage'
+import { openSession } from './storages'
+import { ignore, sleep, within } from './waiting'
+
+/** What all rooms of one schema share. */
+export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' | 'onClose'> {
+  readonly schema: Schema
+  readonly options: StoreOptions
+  readonly clock: Clock
+  readonly lanes: Lanes
+  readonly budget: MemoryBudget
+  readonly feeds?: FeedsHost
+  /** Returns the time that closing may still take. */
+  readonly closeMs: () => number
+  readonly onError: (error: unknown, room?: string) => void
+  readonly refused: (room: string, reason: string, cause: 'invalid' | 'memory') => void
+  /** Called before a deleted room is created again. */
+  readonly revived?: (room: string) => Promise<void>
+  /** Called with the inside of each room that has opened. */
+  readonly watch?: (opened: Opened) => void
+}
+
+/** Opens the store of a room. Rejects with what its storage or `onOpen` throws. */
+export async function openRoom(
+  kind: RoomKind,
+  name: string,
+  storage: Storage,
+  { isClient, identity: wanted }: Opener,
+  evict: () => void,
+): Promise<Room> {
+  const session = await openSession(storage, kind.clock)
+  try {
+    const stored = identityIn(session.records)
+    // A server that has lost its disk learns the generation from its first client. The store refuses the data of another room.
+    const identity = [stored ?? wanted].find(each => each !== undefined && roomNameIn(each) === name) ?? name
+    const isDeleted = isTombstone(session.records) && session.exported === undefined
+    const isRefused = isDeleted && wanted !== undefined && wanted !== identity
+    if (isRefused || (isClient && kind.budget.isFull())) {
+      await session.close()
+      return { ...unopened, identity, lacksMemory: !isRefused }
+    }
+    if (isDeleted) await kind.revived?.(name)
+    const room = new LocalRoom(kind, name, identity, storage, session, evict)
+    await room.open()
+    return room
+  } catch (error) {
+    await session.close().catch(ignore)
+    throw error
+  }
+}
+
+const unopened: Room = {
+  isGone: () => true,
+  connect: async () => undefined,
+  holdings: () => [],
+  save: async () => true,
+  close: async () => {},
+}
+
+const [saveAttempts, reopenMs] = [10, 100]
+
+const authorize = (connection: Connection): Permissions => (connection as Admitted).permissions
+
+class LocalRoom implements Room, Transport, DiskOwner {
+  readonly label = 'room'
+  readonly role = 'server'
+  opened = undefined as unknown as Opened
+  draining: Promise<void> | undefined = undefined
+  feeds: RoomFeeds | undefined = undefined
+  private host: TransportHost | undefined = undefined
+  private readonly disk: RoomDisk
+  private uncount: () => void = ignore
+
+  constructor(
+    private readonly kind: RoomKind,
+    private readonly name: string,
+    readonly identity: string,
+    storage: Storage,
+    session: RoomSession,
+    readonly evict: () => void,
+  ) {
+    this.disk = new RoomDisk(storage, session, this)
+  }
+
+  async open(): Promise<void> {
+    const { kind, name, disk } = this
+    const { onOpen, onChange, feeds } = kind
+    const { session } = disk
+    const onError = (error: unknown): void => kind.onError(error, name)
+    const options: StoreOptions = {
+      storage: disk,
+      peers: [this],
+      authorize,
+      onError,
+      onRefused: (_, reason) => kind.refused(name, reason, 'invalid'),
+      ...kind.options,
+    }
+    this.opened = await openWithParts(kind.schema, options, this.identity)
+    const { store, context } = this.opened
+    try {
+      this.uncount = kind.budget.follow(context, () => this.shed())
+      if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
+        this.feeds = roomFeeds(feeds, name, disk, context)
+      if (session.exported !== undefined) store.import(session.exported)
+      session.imported?.()
+      const event = { room: name, store: store as Store<unknown> }
+      if (onChange !== undefined)
+        followChanges(
+          context,
+          changeReporter(kind, name, fields => onChange({ ...event, fields: fields as never }), onError),
+        )
+      kind.watch?.(this.opened)
+      await onOpen?.(event)
+    } catch (error) {
+      await this.closeStore()
+      throw error
+    }
+  }
+
+  async start(host: TransportHost): Promise<() => Promise<void>> {
+    this.host = host
+    return stopped
+  }
+
+  async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
+    if (this.draining === undefined || connection.isServer)
+      return this.isGone() ? undefined : this.host?.connected(connection)
+    await this.draining
+    this.evict()
+    return undefined
+  }
+
+  isGone(): boolean {
+    return this.opened.context.isClosed
+  }
+
+  holdings(): readonly Holding[] {
+    const { shell, peers } = this.opened.context.currentNode()
+    return Array.from(peers.links.all, link => {
+      const { chunks = [] } = shell.state.outbox.contacts.get(link.name) ?? {}
+      const input = chunks.reduce((sum, { length }) => sum + length, link.inputBytes())
+      return { connection: link.connection as Admitted, input, output: link.outbound.waitingBytes() }
+    })
+  }
+
+  write(changes: readonly RecordChange[]): Promise<void> {
+    return (this.feeds ?? this.disk).write(changes)
+  }
+
+  async reopened(session: RoomSession): Promise<void> {
+    await this.feeds?.restart(session)
+  }
+
+  async save(): Promise<boolean> {
+    const { supervisor } = this.opened.context
+    // After a conflict with another process, the store opens its storage again at once.
+    for (let attempt = 1; ; attempt++) {
+      await this.rush(() => saved(supervisor.instance))
+      const isSaved = supervisor.storage().kind === 'open' && supervisor.instance.disk.isIdle()
+      if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
+      await sleep(this.kind.clock, reopenMs)
+    }
+  }
+
+  async read(): Promise<Loaded> {
+    const { shell, disk } = this.opened.context.currentNode()
+    // A busy room is never idle. Its write under way and the next one hold all that came before.
+    await this.rush(async () => {
+      for (const _ of [1, 2]) {
+        shell.write()
+        await disk.writing
+      }
+    })
+    return this.disk.read()
+  }
+
+  settle(): Promise<unknown> {
+    return Promise.all([this.kind.lanes.idle(this.name), this.rush(async () => this.feeds?.settle())])
+  }
+
+  drain(): Promise<void> {
+    const { clock, closeMs } = this.kind
+    // Hooks may change the room, and feeds deliver only what is saved.
+    const work = async (): Promise<void> => {
+      await Promise.all([this.save(), this.kind.lanes.idle(this.name)])
+      while (!(await this.save()) && !this.isGone());
+      await this.settle()
+    }
+    this.draining ??= within(clock, closeMs(), work())
+    return this.draining
+  }
+
+  async close(): Promise<void> {
+    const { lanes, onClose, onError } = this.kind
+    const event = { room: this.name, store: this.opened.store as Store<unknown> }
+    await this.closeStore()
+    if (onClose !== undefined)
+      lanes.run(`${this.name} close`, () => onClose(event)).catch(error => onError(error, this.name))
+  }
+
+  private async closeStore(): Promise<void> {
+    await this.rush(() => this.opened.store.close())
+    this.feeds?.stop()
+    this.uncount()
+  }
+
+  private rush(work: () => Promise<void>): Promise<void> {
+    return this.disk.session.rush?.(work) ?? work()
+  }
+
+  private shed(): void {
+    for (const { connection } of this.holdings()) {
+      if (connection.isServer) continue
+      this.kind.refused(this.name, outOfMemory, 'memory')
+      connection.close(outOfMemory, 'refused')
+    }
+  }
+}
+
+/** The store closes its connections itself. */
+const stopped = async (): Promise<void> => {}
+
+/** Calls `listener` after each batch that has changed fields. It compares states, so no value is made for it. */
+function followChanges(context: StoreContext, listener: (fields: readonly string[]) => void): void {
+  const { local, agreed } = context.plan
+  let last = context.state()
+  let fields: readonly string[] = []
+  const read = (): readonly string[] => {
+    const [before, now] = [last, context.state()]
+    const parts = context.currentNode().shell.parts()
+    const changed = shownFields([
+      ...local.filter(({ of, at }) => partOf(before, of, at) !== partOf(now, of, at)),
+      ...agreed.filter(({ key }) => parts.some(part => part.hasChanged?.(before, now, key))),
+    ])
+    last = now
+    if (changed.length > 0) fields = changed.map(({ label }) => label)
+    return fields
+  }
+  context.watchers.watch(read).subscribe(listener)
+}
+
+const partOf = (state: NodeState, of: 'eventual' | 'causal', at: number): unknown =>
+  (shownOf(state, of).state as StructState)[at]

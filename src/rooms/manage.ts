@@ -1,0 +1,149 @@
+/** Lists, deletes, copies, backs up and restores rooms. It works on their records, so strong fields and every storage are covered. */
+
+import { randomBytes } from 'node:crypto'
+import { invariant, show } from '../core/base/error'
+import type { Schema } from '../guarantees/schema'
+import { StorageError } from '../store/adapter'
+import { generationMark, roomNameIn, roomRecord } from '../store/own-room'
+import type { Clock } from '../store/platform'
+import { type Backup, decodeBackup, encodeBackup } from './backup-format'
+import { openCopy } from './feeds/content'
+import { feedPrefix } from './feeds/journal'
+import { type FeedsHost, feedDeletion } from './feeds/room-feeds'
+import type { NameSet } from './name-set'
+import { checkRoomName, isRoomName, versionsSuffix } from './names'
+import type { RoomServerOptions } from './options'
+import { applyChanges, identityIn, isEmpty, type Records, revisionKey } from './records'
+import type { Registry } from './registry'
+import type { Room } from './room'
+import type { Loaded } from './saved-storage'
+import type { ManagedRoomServer } from './server'
+import type { Backend, Replacement } from './storages'
+import { within } from './waiting'
+
+export interface ManagementHost {
+  readonly schema: Schema
+  readonly options: RoomServerOptions
+  readonly backend: Backend
+  readonly registry: Registry<Room>
+  readonly feeds: FeedsHost
+  readonly clock: Clock
+  readonly closeMs: () => number
+  /** The deleted rooms that the backend still names. Undefined if it names none. */
+  readonly deleted: NameSet | undefined
+  readonly openRooms: () => readonly string[]
+  /** Lets the feeds of a room catch up. */
+  readonly wake: (room: string) => Promise<unknown>
+}
+
+export type Management = Pick<ManagedRoomServer<unknown>, 'list' | 'delete' | 'copy' | 'backup' | 'restore'>
+
+const exists = ({ records, exported }: Loaded): boolean => !isEmpty(records) || exported !== undefined
+
+const newIdentity = (room: string): string => room + generationMark + randomBytes(6).toString('hex')
+
+/** Leaves out the records that describe one place of a room, and not its data. */
+const portable = (records: Records): Records =>
+  new Map([...records].filter(([key]) => key !== revisionKey && !key.startsWith(feedPrefix)))
+
+const named = (records: Records, identity: string): Records => applyChanges(new Map(records), [roomRecord(identity)])
+
+export function management(host: ManagementHost): Management {
+  const { schema, options, backend, registry, deleted } = host
+
+  const read = (name: string): Promise<Loaded> => registry.reading(name, room => room?.read?.() ?? backend.read(name))
+
+  const replace = (name: string, replacement: Replacement, done?: () => Promise<void>): Promise<void> =>
+    registry.alone(name, () => backend.replace(name, replacement, done))
+
+  async function replaceVersions(room: string, records: Records): Promise<void> {
+    const name = room + versionsSuffix
+    if (!isEmpty(records)) await replace(name, () => named(records, name))
+    else if (await read(name).then(exists, () => true)) await replace(name, () => new Map())
+  }
+
+  async function backupOf(room: string): Promise<Backup> {
+    checkRoomName(room)
+    const loaded = await read(room)
+    invariant(exists(loaded), 'argument', () => `rooms: there is no room ${show(room)}. Call list() for the names.`)
+    const { records } = loaded.exported === undefined ? loaded : await openCopy(schema, loaded)
+    const versions = portable((await read(room + versionsSuffix)).records)
+    return { room: named(portable(records), identityIn(records) ?? room), versions }
+  }
+
+  /** The versions come first, so a room that exists is complete. */
+  async function write(room: string, backup: Backup, identityFor: (old: Loaded) => string): Promise<void> {
+    await replaceVersions(room, backup.versions)
+    await replace(
+      room,
+      old => named(backup.room, identityFor(old)),
+      async () => deleted?.remove(room, true),
+    )
+    if (host.feeds.all.length > 0) await host.wake(room)
+  }
+
+  return {
+    async list() {
+      const names = options.list ?? backend.names
+      invariant(names !== undefined, 'argument', () => {
+        return 'rooms: only your application knows the names in its storage. Pass the hook list, which returns them.'
+      })
+      const stored = await names()
+      invariant(typeof stored === 'object' && stored !== null && Symbol.iterator in stored, 'argument', () => {
+        return `rooms: list must return an array of names, got ${show(stored)}.`
+      })
+      const all = new Set([...stored].filter(isRoomName))
+      for (const name of (await deleted?.all(true)) ?? []) all.delete(name)
+      return [...new Set([...all, ...host.openRooms()])].sort()
+    },
+    async delete(room) {
+      checkRoomName(room)
+      invariant(options.save === undefined || options.remove !== undefined, 'argument', () => {
+        return 'rooms: delete needs the hook remove beside load and save.'
+      })
+      await replace(
+        room,
+        () => named(new Map(), newIdentity(room)),
+        async () => {
+          await deleted?.add(room)
+          await replaceVersions(room, new Map())
+          if (
+            (await within(
+              host.clock,
+              host.closeMs(),
+              feedDeletion(host.feeds, room).then(() => true),
+            )) === undefined
+          )
+            throw new StorageError(
+              'failed',
+              `rooms: ${room} is deleted, but a feed has not answered. Call delete again.`,
+            )
+        },
+      )
+    },
+    async copy(from, to) {
+      checkRoomName(to)
+      const identityFor = (old: Loaded): string => {
+        invariant(!exists(old), 'argument', () => `rooms: the room ${show(to)} exists already. Delete it first.`)
+        return identityIn(old.records) ?? to
+      }
+      const backup = await backupOf(from)
+      identityFor(await read(to))
+      await write(to, backup, identityFor)
+    },
+    backup: async room => encodeBackup(await backupOf(room)),
+    async restore(room, bytes) {
+      checkRoomName(room)
+      const backup = decodeBackup(bytes)
+      const { context } = await openCopy(schema, { records: backup.room })
+      const { damaged } = context.state()
+      if (damaged.length > 0)
+        throw new StorageError('damaged', `rooms: the backup has damaged records: ${damaged.join(', ')}.`)
+      const own = identityIn(backup.room) ?? ''
+      // The clients of another room must not merge their data into this one.
+      await write(room, backup, old =>
+        roomNameIn(own) === room ? own : exists(old) ? newIdentity(room) : (identityIn(old.records) ?? room),
+      )
+    },
+  }
+}

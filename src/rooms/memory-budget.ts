@@ -1,0 +1,140 @@
+/**
+ * Bounds the memory of all rooms of a server together.
+ *
+ * Above the budget, no client opens another room, and large changes are rejected. Small changes may use a reserve, so that one greedy
+ * writer does not cost others what they type. A room that grows beyond the reserve loses its clients, whose changes wait for later.
+ */
+
+import { getHeapStatistics } from 'node:v8'
+import { classes } from '../node/node-message'
+import { heldLimits } from '../node/node-state'
+import { elsewhere } from '../node/replicated/memory-limits'
+import type { SyncState } from '../node/sync/sync-state'
+import type { StoreContext } from '../store/context'
+import type { Clock } from '../store/platform'
+import type { AnyCrdt } from '../types/contract'
+import type { RoomServerOptions } from './options'
+
+export const outOfMemory = 'the server is out of memory for rooms'
+
+export interface MemoryBudget {
+  readonly bytesMax: number
+  /** Returns the bytes in use. */
+  readonly used: () => number
+  /** Returns true if no client may open another room. */
+  readonly isFull: () => boolean
+  /** Returns true if the reserve is used up too. */
+  readonly isExhausted: () => boolean
+  /** Returns why a change that adds so many bytes is rejected. */
+  readonly checkGrowth: (bytes: number) => string | undefined
+  /** Counts a room until the returned function is called. `shed` disconnects its clients. */
+  readonly follow: (context: StoreContext, shed: () => void) => () => void
+}
+
+export interface MemoryHost {
+  readonly bytesMax: number
+  readonly clock: Clock
+  /** Returns the bytes of the rooms that only this process keeps, open or not. */
+  readonly keptBytes: () => number
+  readonly closeUnused: () => void
+}
+
+/** The shares of the budget at which unused rooms are closed, and at which the reserve ends. */
+const [tightShare, reserveShare] = [0.8, 1.25]
+const largeBytes = 64 * 1024
+/** An empty room, with its store and its first connection. */
+const roomBytes = 40 * 1024
+/** Counting costs more than a keystroke, so it happens only this often, or after large changes. */
+const countMs = 250
+
+export const heapBytesMax = (): number => getHeapStatistics().heap_size_limit
+
+/** Returns the memory budget. On a small heap, the limits of each room shrink with it, since they also bound what one message decodes to. */
+export function memoryOf({ budget, limits }: RoomServerOptions): {
+  readonly bytesMax: number
+  readonly options: Pick<RoomServerOptions, 'limits'>
+} {
+  const share = Math.floor((3 / 8) * heapBytesMax())
+  const { fieldBytesMax, storeBytesMax } = heldLimits()
+  const smaller = { fieldBytesMax: Math.min(fieldBytesMax, share), storeBytesMax: share }
+  return {
+    bytesMax: budget?.memoryBytesMax ?? Math.max(share, limits?.storeBytesMax ?? 0),
+    options: share < storeBytesMax ? { limits: { ...smaller, ...limits } } : {},
+  }
+}
+
+interface Counted {
+  readonly context: StoreContext
+  readonly shed: () => void
+  bytes: number
+}
+
+export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: MemoryHost): MemoryBudget {
+  const changed = new Set<Counted>()
+  let [total, added] = [0, 0]
+  let [countedMs, closedMs] = [-Infinity, -Infinity]
+
+  function used(): number {
+    const grown: Counted[] = []
+    for (const room of changed) {
+      const before = room.bytes
+      room.bytes = sizeOf(room.context)
+      total += room.bytes - before
+      if (room.bytes > before && before > 0) grown.push(room)
+    }
+    changed.clear()
+    added = 0
+    countedMs = clock.monotonicMs()
+    const kept = keptBytes()
+    if (total + kept <= tightShare * bytesMax) return total + kept
+    // Both are upper bounds: the estimate is mostly too high, and the heap includes garbage.
+    const bytes = Math.min(total, getHeapStatistics().used_heap_size) + kept
+    if (bytes > reserveShare * bytesMax) for (const room of grown) room.shed()
+    if (bytes > tightShare * bytesMax && countedMs - closedMs >= countMs) {
+      closedMs = countedMs
+      closeUnused()
+    }
+    return bytes
+  }
+
+  return {
+    bytesMax,
+    used,
+    isFull: () => used() > bytesMax,
+    isExhausted: () => used() > reserveShare * bytesMax,
+    checkGrowth(bytes) {
+      if (bytes >= largeBytes && used() + bytes > bytesMax)
+        return `The server has no memory for a change of ${bytes} bytes. Nothing was changed. Remove something first, or raise budget.memoryBytesMax on the server.`
+      added += Math.max(0, bytes)
+      return undefined
+    },
+    follow(context, shed) {
+      const room: Counted = { context, shed, bytes: 0 }
+      const count = (): void => {
+        changed.add(room)
+        if (added > bytesMax / 64 || clock.monotonicMs() - countedMs >= countMs) used()
+      }
+      const unsubscribe = context.watchers.watch(() => context.state()).subscribe(count)
+      changed.add(room)
+      used()
+      return () => {
+        unsubscribe()
+        changed.delete(room)
+        total -= room.bytes
+        room.bytes = 0
+      }
+    },
+  }
+}
+
+/** The data of a room as `limits.storeBytesMax` counts it, and the recent changes that it keeps for its clients. */
+function sizeOf(context: StoreContext): number {
+  const state = context.state()
+  const parts = context.currentNode().shell.parts()
+  let bytes = roomBytes + elsewhere({ ...state, parts }, 'eventual') + elsewhere({ ...state, parts: [] }, 'causal')
+  for (const of of classes) {
+    const recent = (state[of].sync as unknown as SyncState<AnyCrdt>).outbox
+    bytes += recent.bytes - (recent.milestones[0]?.bytes ?? 0)
+  }
+  return bytes
+}

@@ -1,0 +1,124 @@
+/**
+ * Limits the messages and bytes that a user or a room may send per second.
+ *
+ * A connection over its limit is read more slowly, so nothing is lost: its changes wait in its outbox and arrive joined.
+ */
+
+import type { Connection } from '../store/adapter'
+import type { Clock } from '../store/platform'
+import { Queue } from '../store/queue'
+
+/** A sustained rate. One second's worth may arrive at once. */
+export interface RateLimit {
+  /** The WebSocket messages per second, at least 5. A client that types sends about one per keystroke. */
+  readonly messages?: number
+  /** The bytes per second, at least 16,384. */
+  readonly bytes?: number
+}
+
+/**
+ * The rates at which a server reads from its clients. Default: no limits.
+ *
+ * @see docs/deployment.md#limit-clients
+ */
+export interface RateLimits {
+  /** For all connections of one `user` to one process. Users with the same `id` are one. Without a `user`, for each connection. */
+  readonly user?: RateLimit
+  /** For all clients of one room together. */
+  readonly room?: RateLimit
+}
+
+/** Below these rates, heartbeats or a single frame would take longer than a connection may be silent. */
+export const ratesMin: Required<RateLimit> = { messages: 5, bytes: 16_384 }
+
+/** Books a frame, and returns the milliseconds that it has to wait. */
+type Bucket = (bytes: number) => number
+
+export interface Limiter {
+  /** Returns the bucket of a user. Undefined gets one of its own. */
+  readonly user: (user: unknown) => Bucket | undefined
+  readonly room: (room: string) => Bucket | undefined
+}
+
+const burstMs = 1000
+
+export function limiter(limits: RateLimits, clock: Clock): Limiter {
+  const [users, rooms] = [limits.user && buckets(limits.user, clock), limits.room && buckets(limits.room, clock)]
+  let guests = 0
+  return {
+    user: user =>
+      users?.(user === undefined ? ++guests : JSON.stringify((user as { id?: unknown } | null)?.id ?? user)),
+    room: room => rooms?.(room),
+  }
+}
+
+/** The generic cell rate algorithm: each key has the time at which all that it has sent is paid for. That outlasts a reconnect. */
+function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Clock): (key: string | number) => Bucket {
+  const paid = new Map<string | number, readonly [messagesMs: number, bytesMs: number]>()
+  let sizeMax = 1000
+  return key => size => {
+    const nowMs = clock.monotonicMs()
+    if (paid.size > sizeMax) {
+      for (const [other, times] of paid) if (Math.max(...times) <= nowMs) paid.delete(other)
+      sizeMax = 1000 + 2 * paid.size
+    }
+    const [first, second] = paid.get(key) ?? [nowMs, nowMs]
+    const next = [Math.max(first, nowMs) + 1000 / messages, Math.max(second, nowMs) + (1000 * size) / bytes] as const
+    paid.set(key, next)
+    return Math.max(...next) - burstMs - nowMs
+  }
+}
+
+/** Passes on the frames of one connection at the rate of its buckets. */
+export class Throttle {
+  private readonly frames = new Queue<Uint8Array>()
+  /** How many buckets the first frame has passed. It books the room's only after the user's, so one user cannot run up its debt. */
+  private passed = 0
+  private cancel: (() => void) | undefined = undefined
+  private isWanted = true
+  private readonly setReading: Connection['setReading']
+
+  constructor(
+    connection: Connection,
+    private readonly buckets: readonly Bucket[],
+    private readonly host: { readonly clock: Clock; readonly counts: { throttled: number } },
+    private readonly deliver: (frame: Uint8Array) => void,
+  ) {
+    this.setReading = connection.setReading
+    // The store pauses a connection too.
+    const setReading = (isReading: boolean): void => {
+      this.isWanted = isReading
+      this.setReading?.(isReading && this.cancel === undefined)
+    }
+    Object.assign(connection, { setReading })
+  }
+
+  push(frame: Uint8Array): void {
+    this.frames.push(frame)
+    if (this.cancel === undefined) this.run()
+  }
+
+  stop(): void {
+    this.cancel?.()
+    this.frames.clear()
+  }
+
+  private run(): void {
+    const wasWaiting = this.cancel !== undefined
+    for (let frame = this.frames.first(); frame !== undefined; frame = this.frames.first()) {
+      while (this.passed < this.buckets.length) {
+        const waitMs = (this.buckets[this.passed++] as Bucket)(frame.length)
+        if (waitMs <= 0) continue
+        this.cancel = this.host.clock.after(Math.ceil(waitMs), () => this.run(), false)
+        this.host.counts.throttled++
+        this.setReading?.(false)
+        return
+      }
+      this.passed = 0
+      this.frames.shift()
+      this.deliver(frame)
+    }
+    this.cancel = undefined
+    if (wasWaiting) this.setReading?.(this.isWanted)
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Stands between the store of a room and its storage. So the server can read the records while the room is open, and feeds can add
+ * theirs to each write.
+ */
+
+import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
+import { identityIn } from './records'
+import type { Loaded, RoomSession } from './saved-storage'
+import { openSession, recordsIn } from './storages'
+import { ignore, type Signal, signal } from './waiting'
+
+/** The room that a disk belongs to. */
+export interface DiskOwner {
+  readonly identity: string
+  /** Receives each write of the store, and passes it to `RoomDisk.write`. */
+  readonly write: (changes: readonly RecordChange[]) => Promise<void>
+  /** Called when the storage was opened again after a failure, before the store reads it. */
+  readonly reopened: (session: RoomSession) => Promise<void>
+  readonly evict: () => void
+}
+
+export class RoomDisk implements Storage {
+  readonly label: string
+  private isFirst = true
+  /** The end of the steps that wait. Undefined if none does, so that a write starts at once. */
+  private turn: Promise<void> | undefined = undefined
+  private lastWrite: Promise<void> | undefined = undefined
+  private held: Signal | undefined = undefined
+
+  /** @param session is open already, and is the one that the store gets first. */
+  constructor(
+    private readonly storage: Storage,
+    public session: RoomSession,
+    private readonly owner: DiskOwner,
+  ) {
+    this.label = storage.label
+  }
+
+  async open(): Promise<StorageSession> {
+    if (!this.isFirst) await this.reopen()
+    this.isFirst = false
+    const { records, damaged } = this.session
+    return {
+      records,
+      damaged,
+      write: changes => this.owner.write(changes),
+      hurry: () => void (this.turn ? this.inTurn(() => this.session.hurry?.()) : this.session.hurry?.()),
+      close: () => this.close(),
+    }
+  }
+
+  write(changes: readonly RecordChange[]): Promise<void> {
+    const start = (): Promise<void> => {
+      this.lastWrite = this.session.write(changes)
+      return this.lastWrite
+    }
+    // The next step does not wait for the write to end, since `save` joins the writes of two seconds.
+    return this.turn ? this.inTurn(() => [start()]).then(([written]) => written) : start()
+  }
+
+  /** Delays the next writes until `ready` resolves, or the storage closes. */
+  hold(ready: Promise<void>): void {
+    const held = signal()
+    this.held = held
+    void this.inTurn(() => Promise.race([ready, held.promise]))
+  }
+
+  /** Resolves to a copy of the records. A storage that reads them only when it opens is reopened between two writes. */
+  async read(): Promise<Loaded> {
+    return this.inTurn(async () => {
+      if (this.session.isLive !== true) {
+        await this.lastWrite
+        await this.session.close()
+        this.session = await openSession(this.storage)
+      }
+      return recordsIn(this.session, this.label)
+    })
+  }
+
+  close(): Promise<void> {
+    this.held?.resolve()
+    return this.turn ? this.inTurn(() => this.session.close()) : this.session.close()
+  }
+
+  private async reopen(): Promise<void> {
+    const { owner } = this
+    const session = await openSession(this.storage)
+    try {
+      if ((identityIn(session.records) ?? owner.identity) !== owner.identity) {
+        owner.evict()
+        throw new StorageError('failed', `rooms: another process has deleted the room ${owner.identity}.`)
+      }
+      await owner.reopened(session)
+    } catch (error) {
+      await session.close()
+      throw error
+    }
+    this.session = session
+    this.lastWrite = undefined
+  }
+
+  private inTurn<T>(step: () => T | Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.turn).then(step)
+    const turn: Promise<void> = result.then(ignore, ignore).then(() => {
+      if (this.turn === turn) this.turn = undefined
+    })
+    this.turn = turn
+    return result
+  }
+}

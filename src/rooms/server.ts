@@ -1,0 +1,188 @@
+/** The type of a running room server. */
+
+import type { WebSocketServerTransport } from '../adapters/transport/websocket-listener'
+import type { RoomsStatus } from '../store/observer'
+import type { Store } from '../store/store'
+import type { ClientFilter } from './options'
+import type { RoomVersions } from './versions'
+
+/**
+ * A running room server.
+ *
+ * @see docs/rooms.md
+ */
+export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'> {
+  /**
+   * Opens a room on the server and resolves to its store. Closing that store saves your changes and releases the room.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * const board = await server.open('board-7')
+   * board.note.change(note => note.insert(0, 'Hello'))
+   * await board.close()
+   * await server.close()
+   * ```
+   */
+  readonly open: (room: string) => Promise<Store<S>>
+  /**
+   * Returns the named versions of a room.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * const draft = await server.versions('board-7').save('Draft')
+   * draft.name // => 'Draft'
+   * await server.close()
+   * ```
+   *
+   * @see docs/rooms.md#versions
+   */
+  readonly versions: (room: string) => RoomVersions<S>
+  /**
+   * Makes the matching clients reconnect, so that `authorize` runs again. Default: all clients.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.reauthorize({ user: { id: 'ann' } })
+   * await server.close()
+   * ```
+   */
+  readonly reauthorize: (filter?: ClientFilter) => Promise<void>
+  /**
+   * Returns the names of the rooms that are open in this process.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.open('board-7')
+   * server.openRooms() // => ['board-7']
+   * await server.close()
+   * ```
+   */
+  readonly openRooms: () => readonly string[]
+  /**
+   * Saves all rooms, waits for hooks and feeds, and closes the connections and the engine. Call it before the process ends.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await server.close()
+   * ```
+   */
+  readonly close: () => Promise<void>
+}
+
+/**
+ * The server that `rooms` returns, with the methods for operators. They cover strong fields and versions, in any process.
+ *
+ * @see docs/deployment.md
+ */
+export interface ManagedRoomServer<S> extends RoomServer<S> {
+  /**
+   * Returns the health and the load of this process. Answer readiness probes with `isReady`.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * server.status().isReady // => true
+   * await server.close()
+   * ```
+   */
+  readonly status: () => RoomsStatus
+  /**
+   * Resolves to the sorted names of all rooms, open or not. With `storage` or `save`, it needs the hook `list`.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await (await server.open('board-7')).close()
+   * await server.list() // => ['board-7']
+   * await server.close()
+   * ```
+   */
+  readonly list: () => Promise<readonly string[]>
+  /**
+   * Deletes a room and its versions. Its clients are refused for good, also if the name is used again. If it rejects, call it again.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await (await server.open('board-7')).close()
+   * await server.delete('board-7')
+   * await server.list() // => []
+   * await server.close()
+   * ```
+   */
+  readonly delete: (room: string) => Promise<void>
+  /**
+   * Copies a room to a name that is not in use.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await (await server.open('board-7')).close()
+   * await server.copy('board-7', 'board-8')
+   * await server.close()
+   * ```
+   */
+  readonly copy: (from: string, to: string) => Promise<void>
+  /**
+   * Resolves to the bytes of a room, for `restore`. Its clients stay connected.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await (await server.open('board-7')).close()
+   * const bytes = await server.backup('board-7')
+   * await server.close()
+   * ```
+   */
+  readonly backup: (room: string) => Promise<Uint8Array>
+  /**
+   * Replaces a room with a backup. Under the same name, its clients then return their newer changes. Damaged bytes change nothing.
+   *
+   * @example
+   * ```ts
+   * import { causal, text } from 'meldkit'
+   * import { rooms } from 'meldkit/rooms'
+   *
+   * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
+   * await (await server.open('board-7')).close()
+   * await server.restore('board-8', await server.backup('board-7'))
+   * await server.close()
+   * ```
+   */
+  readonly restore: (room: string, bytes: Uint8Array) => Promise<void>
+}

@@ -1,0 +1,32 @@
+/** Waits on the clock of a server. */
+
+import type { Clock } from '../store/platform'
+
+/** Resolves after `ms`. It does not keep the process alive. */
+export const sleep = (clock: Clock, ms: number): Promise<void> =>
+  new Promise(resolve => void clock.after(ms, resolve, false))
+
+/** Resolves to the result of `work`, or to undefined after `ms`. It keeps the process alive until then. */
+export function within<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | undefined> {
+  let cancel = (): void => {}
+  const late = new Promise<undefined>(resolve => {
+    cancel = clock.after(Math.max(0, ms), () => resolve(undefined), true)
+  })
+  return Promise.race([work, late]).finally(cancel)
+}
+
+/** A promise, and the function that resolves it. */
+export interface Signal<T = void> {
+  readonly promise: Promise<T>
+  readonly resolve: (value: T) => void
+}
+
+export function signal<T = void>(): Signal<T> {
+  let resolve: Signal<T>['resolve'] = () => {}
+  const promise = new Promise<T>(given => {
+    resolve = given
+  })
+  return { promise, resolve }
+}
+
+export const ignore = (): void => {}
