@@ -7,11 +7,12 @@ import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as pages from '../../src/node/outbox/pages'
 import { byDepth, isLong } from '../support/depth'
 import combined from './combined.json'
+import { feedFault } from './model/cluster'
 import { combinations } from './model/combinations'
 import { kinds } from './model/kinds'
 import { mutants, replacing } from './model/mutants'
 import { runSchedule } from './model/run'
-import { firstSeedOfSeveral, scheduleOf, severalServers, topologies } from './model/schedule'
+import { firstSeedOfSeveral, firstSeedWithFeed, scheduleOf, severalServers, topologies } from './model/schedule'
 import { replay, type Search, search, seedsFrom, summaryOf } from './model/search'
 
 const only = process.env.MELDKIT_OUTBOX_SEED
@@ -39,7 +40,7 @@ const occurrences = [
   ...['change in server', 'change in tab 1', 'change in tab 2', 'change in tab 3', 'change with a fast clock'],
   ...['transaction', 'undo', 'redo', 'permit', 'read list', 'token in a frame under a read list', 'upgrade'],
   ...['client close', 'client leave', 'client crash', 'server close', 'server crash', 'cut', 'separate'],
-  ...['restored backup', 'lost disk'],
+  ...['restored backup', 'lost disk', feedFault],
   ...[
     'rejected by a rule',
     'rejected by a permission',
@@ -62,6 +63,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       new Set([
         ...seedsFrom(1, schedules),
         ...hardSeeds,
+        ...seedsFrom(firstSeedWithFeed, schedules / 5),
         ...seedsFrom(firstSeedOfSeveral, schedules),
         ...hardSeedsOfSeveral,
       ]),

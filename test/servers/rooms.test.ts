@@ -1,32 +1,15 @@
 // Three processes share a room through a real engine. The one that has the room is killed, or frozen, while clients write and buy.
 
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
-import { expect, onTestFinished, test } from 'vitest'
-import { startNats } from '../../scripts/servers/nats'
-import { startPostgres } from '../../scripts/servers/postgres'
+import { expect, test } from 'vitest'
 import { haveServers } from '../../scripts/servers/programs'
-import { startRedis } from '../../scripts/servers/redis'
-import { program } from '../processes/support/bundle'
 import { type Client, deadline, items, join, sellOne, until } from '../rooms/support'
+import { engineKinds } from './support/relays'
+import { startEngine, startProcess } from './support/room-processes'
 
-const engines = { redis: () => startRedis(['a']), nats: () => startNats({ size: 1 }), postgres: startPostgres }
-let bundled: Promise<string> | undefined
-
-async function start(kind: string, address: string) {
-  bundled ??= program('room-server')
-  const child = fork(await bundled, [kind, address])
-  onTestFinished(() => void child.kill('SIGKILL'))
-  const [port] = await once(child, 'message')
-  const hasRoom = async () => (child.send('rooms') && (await once(child, 'message'))[0].length) > 0
-  return { child, url: `ws://127.0.0.1:${port}/a`, hasRoom }
-}
-
-for (const kind of ['redis', 'nats', 'postgres'] as const)
+for (const kind of engineKinds)
   test.skipIf(!haveServers(kind))(`a room in ${kind} moves when its server dies`, async () => {
-    const engine = await engines[kind]()
-    onTestFinished(engine.stop)
-    const [first, second, third] = await Promise.all([0, 1, 2].map(() => start(kind, engine.nodes[0]!.address)))
+    const { address } = await startEngine(kind)
+    const [first, second, third] = await Promise.all([0, 1, 2].map(() => startProcess(kind, address)))
     // What a load balancer does.
     let alive = [first!, second!, third!]
     const clients: Client[] = []
@@ -56,9 +39,13 @@ for (const kind of ['redis', 'nats', 'postgres'] as const)
 
     // A frozen process still takes connections, and wakes up as if it had the room.
     const [owner, other] = (await second!.hasRoom()) ? [second!, third!] : [third!, second!]
+    const forwarded = await join(other.url)
     if (kind === 'redis') owner.child.kill('SIGSTOP')
     else owner.child.kill('SIGKILL')
     alive = [other]
+    // The clients that are forwarded to it move by themselves, well before their own timeout of 45 s.
+    const sent = forwarded.cart.change(cart => cart.add('item 0'))
+    expect(await sent.reached('majority', { deadline: '25s' })).toMatchObject({ kind: 'ok' })
     const late = await join(other.url)
     await buy(late)
     owner.child.kill('SIGCONT')
@@ -73,3 +60,16 @@ for (const kind of ['redis', 'nats', 'postgres'] as const)
     await until(() => [...clients, late].every(each => each.here.value.size === 1 && items(each).length === 3))
     expect([late.note.value, await other.hasRoom()]).toEqual(['saved', true])
   })
+
+test.skipIf(!haveServers('redis'))('workers of node:cluster that share a port leave a room where it is', async () => {
+  const { address } = await startEngine('redis')
+  const { url, status } = await startProcess('redis', address, 'workers')
+  const clients: Client[] = []
+  for (let i = 0; i < 9; i++) clients.push(await join(url))
+  const sold = await Promise.all(clients.map(client => client.stock.update(sellOne, deadline)))
+  expect(sold.map(outcome => outcome.kind === 'ok' && outcome.value).sort()).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9])
+  const workers: { rooms: number; clients: number; takeovers: number; errors: string[] }[] = await status()
+  expect(workers.map(({ rooms }) => rooms).sort()).toEqual([0, 0, 1])
+  expect(workers.filter(({ clients }) => clients > 0).length).toBeGreaterThan(1)
+  expect(workers).toMatchObject(Array(3).fill({ takeovers: 0, errors: [] }))
+})

@@ -5,6 +5,7 @@ import { causal, eventual, type OperationId } from 'meldkit'
 import { type UndoHandle, undoOf } from 'meldkit/edit'
 import type { RoomServer } from 'meldkit/rooms'
 import { type Receipt, rulesOf, type Store } from 'meldkit/store'
+import { feedTable } from '../../rooms/feed-table'
 import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
@@ -68,6 +69,8 @@ export class Cluster {
   readonly devices: ReadonlyMap<string, Device>
   readonly tabs = new Map<string, Running>()
   readonly servers = new Map<string, Server>()
+  /** The database of the feed. It outlasts the server and its disk. */
+  readonly table = feedTable<Record<string, unknown>>([])
   serverVersion = 1
   isEnding = false
   private readonly schemas = new Map<number, object>()
@@ -81,6 +84,9 @@ export class Cluster {
   ) {
     const names = serversOf(schedule.topology)
     const stream = world.relay()
+    let calls = 0
+    const failAt = (place: number) => () => (++calls % 11 === place ? Promise.reject(new Error(feedFault)) : undefined)
+    Object.assign(this.table.faults, { before: failAt(3), after: failAt(7) })
     for (const name of names) {
       const lines = schedule.topology === 'relay' ? [] : [...this.servers.values()].map(({ address }) => address.line())
       this.servers.set(name, {
@@ -234,6 +240,7 @@ export class Cluster {
         // Members never decide differently, unless one has lost its holds.
         const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
         if (mayDispute && /decided differently/.test(String(error))) history.count(disputed)
+        else if (String(error).includes(feedFault)) history.count(feedFault)
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }
@@ -260,6 +267,7 @@ export class Cluster {
         at: address,
         idle: 1000,
         ...(this.schedule.topology === 'rooms' ? { disk } : { bucket: disk }),
+        ...(this.schedule.hasFeed && { feed: { ...this.table.feed, fields: Object.keys(schema) } as never }),
       },
       authorize: ({ credentials }) => this.permissionsOf(credentials, version),
     })
@@ -303,6 +311,8 @@ export class Cluster {
       if (change.life.by === by) this.watch(change, store.receipt(change.operation as OperationId), life)
   }
 }
+
+export const feedFault = 'failed call of a feed'
 
 /** After a dispute, the stores must still agree, but a part of a change may remain. */
 export const disputed = 'limit: two servers decided differently'

@@ -10,7 +10,8 @@ import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
 import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
-import { firstSeedOfSeveral } from './schedule'
+import * as feedContent from '../../../src/rooms/feeds/content'
+import { firstSeedOfSeveral, firstSeedWithFeed } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -34,6 +35,17 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'a feed misses a changed row',
+    seed: firstSeedWithFeed,
+    apply: replacing(
+      feedContent,
+      'changedKeys',
+      real =>
+        (...args) =>
+          real(...args).slice(1),
+    ),
+  },
   {
     name: 'later entries are not rebased',
     seed: 2,

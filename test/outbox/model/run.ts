@@ -242,7 +242,10 @@ class Run {
         probes.filter(({ life, answers }) => life !== server.life && !answers.some(({ level }) => level === 'accepted'))
       const others: Running[] = []
       for (const name of [...cluster.servers.keys()].slice(1)) await cluster.with(name, other => others.push(other))
-      const differences = () => [...tabs, ...others].flatMap(tab => this.differences(server, tab))
+      const differences = () => [
+        ...[...tabs, ...others].flatMap(tab => this.differences(server, tab)),
+        ...this.staleRows(server),
+      ]
       for (let ms = 0; ms < patienceMs; ms += 3000) {
         await world.pass(3000)
         if (unanswered().length === 0 && differences().length === 0) break
@@ -256,6 +259,20 @@ class Run {
         if (outcome.kind !== 'ok') history.find('stalled', `synced() of ${tab.life.by} is ${JSON.stringify(outcome)}`)
       }
     })
+  }
+
+  /** Returns how the table of the feed differs from the room. */
+  private staleRows({ store, fields }: Running): string[] {
+    if (!this.schedule.hasFeed) return []
+    const rowsOf = ({ name }: Field): (readonly [string, unknown])[] => {
+      const value = handleOf(store, name).value as Partial<ReadonlyMap<string, unknown>> | null
+      const rows = value?.has && value.entries ? [...value.entries()] : [['', value]]
+      return rows.map(([key, row]) => [`${name}/${key}`, row])
+    }
+    const [wanted, found] = [Object.fromEntries(fields.flatMap(rowsOf)), this.cluster.table.rowsOf('doc')]
+    return Object.keys({ ...wanted, ...found })
+      .filter(key => valueText(wanted[key]) !== valueText(found[key]))
+      .map(key => `${key} is ${valueText(found[key])} in the feed, and ${valueText(wanted[key])} on the server`)
   }
 
   private differences(server: Running, tab: Running): string[] {

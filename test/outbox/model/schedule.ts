@@ -15,6 +15,8 @@ export const severalServers = {
 
 /** Seeds from this one on have several servers. */
 export const firstSeedOfSeveral = 1_000_001
+/** The seeds from here to `firstSeedOfSeveral` have a room with a feed, whose calls often fail. */
+export const firstSeedWithFeed = 900_000
 
 export type Topology = (typeof topologies)[number] | keyof typeof severalServers
 
@@ -94,6 +96,7 @@ export interface Schedule {
   readonly seed: number
   readonly topology: Topology
   readonly hasRoles: boolean
+  readonly hasFeed?: true
   readonly fields: readonly Field[]
   readonly users: readonly User[]
   readonly steps: readonly Step[]
@@ -248,8 +251,10 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
   if (dice.has('backups')) steps.push({ do: 'back up' })
   while (steps.length < 91) steps.push(...drawSteps(fields, users, dice))
   const hasRoles = below(4) > 0
-  if (seed < firstSeedOfSeveral)
+  if (seed < firstSeedWithFeed)
     return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
+  if (seed < firstSeedOfSeveral)
+    return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
   const [topology, servers] = Object.entries(severalServers)[seed % 4]!
   const mixed = steps.flatMap(step => (below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step))
   return { seed, topology: topology as Topology, hasRoles, fields, users, steps: mixed }

@@ -17,11 +17,18 @@ export interface Disk {
     readonly load: (room: string) => Uint8Array | undefined
     readonly save: (room: string, bytes: Uint8Array) => Promise<void>
   }
+  /** Returns another storage on the same disk, such as that of the room `~due`. */
+  readonly beside: (name: string) => Disk
   /** Returns a backup of what is durable now. */
   readonly copy: () => Disk
 }
 
-export function disk(time: Time, delayMs = 2, records = new Map<string, Uint8Array>()): Disk {
+export function disk(
+  time: Time,
+  delayMs = 2,
+  records = new Map<string, Uint8Array>(),
+  others = new Map<string, Disk>(),
+): Disk {
   let isLocked = false
   let waiters: (() => void)[] = []
 
@@ -90,7 +97,9 @@ export function disk(time: Time, delayMs = 2, records = new Map<string, Uint8Arr
         apply([{ key: room, value: bytes }])
       },
     }),
-    copy: () => disk(time, self.delayMs, new Map(records)),
+    beside: name => others.get(name) ?? others.set(name, disk(time)).get(name)!,
+    copy: () =>
+      disk(time, self.delayMs, new Map(records), new Map([...others].map(([name, other]) => [name, other.copy()]))),
   }
   return self
 }

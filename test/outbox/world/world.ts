@@ -1,7 +1,7 @@
 // Real stores and room servers on virtual time, disks and networks. The same seed repeats a run exactly.
 
 import { EventEmitter } from 'node:events'
-import { type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
+import { type Feed, type RoomServer, type RoomsOptions, rooms } from 'meldkit/rooms'
 import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
 import { runtimes } from '../../../src/guarantees/runtimes'
 import { features } from '../../../src/store/features'
@@ -38,6 +38,8 @@ export interface ServeOptions<S> extends RoomsOptions<S> {
   readonly disk?: Disk
   /** Keeps the rooms with the options `load` and `save`. */
   readonly bucket?: Disk
+  /** A feed whose calls take 5 ms each way, and end with the process. */
+  readonly feed?: Feed<S>
 }
 
 export interface World extends Time {
@@ -118,14 +120,20 @@ function worldIn(time: Time, hasRoles: boolean, processes: Map<object, Process>)
       pages.set(store, listeners)
       return store
     },
-    async rooms<S>(schema: S, { at, disk, bucket, ...options }: ServeOptions<S>) {
+    async rooms<S>(schema: S, { at, disk, bucket, feed, ...options }: ServeOptions<S>) {
       const process = time.process('rooms')
       const http = new EventEmitter()
+      const travel = () => new Promise<void>(resolve => process.clock.after(5, resolve, true))
+      const apply: Feed<S>['apply'] = batch =>
+        travel()
+          .then(() => feed?.apply(batch))
+          .finally(travel)
       const opening = rooms<unknown>(schema as never, {
         server: http,
         ...(options as RoomsOptions),
         ...common(process, options),
-        ...(disk && { storage: () => disk.storage(process) }),
+        ...(disk && { storage: room => (room.startsWith('~') ? disk.beside(room) : disk).storage(process) }),
+        ...(feed && { feeds: { copy: { ...feed, apply } as Feed<unknown> } }),
         ...bucket?.bucket(process),
       })
       const server = (await time.wait(opening)) as RoomServer<S>

@@ -1,0 +1,53 @@
+// The feed of docs/feeds.md. test/servers/rooms-feed.test.ts runs it against PostgreSQL.
+
+// #region tables
+import { eventual, lwwMap } from 'meldkit'
+
+export const schema = { cards: eventual(lwwMap<{ owner: string; points: number }>()) }
+
+export const tables = `
+  CREATE TABLE IF NOT EXISTS feed_positions (room text PRIMARY KEY, position text NOT NULL);
+  CREATE TABLE IF NOT EXISTS cards (room text, id text, owner text, points numeric, PRIMARY KEY (room, id))`
+
+export const report = 'SELECT owner, sum(points) AS points FROM cards GROUP BY owner ORDER BY owner'
+
+// #endregion
+
+// #region feed
+import type { Feed, FeedBatch } from 'meldkit/rooms'
+import type { Pool, PoolClient } from 'pg'
+
+async function write(db: PoolClient, { room, from, to, isWhole, rows }: FeedBatch<typeof schema>) {
+  const moved = await (from === undefined
+    ? db.query('INSERT INTO feed_positions VALUES ($1, $2) ON CONFLICT DO NOTHING', [room, to])
+    : db.query('UPDATE feed_positions SET position = $2 WHERE room = $1 AND position = $3', [room, to, from]))
+  if (moved.rowCount !== 1) throw new Error('The position has moved')
+
+  if (isWhole) await db.query('DELETE FROM cards WHERE room = $1', [room])
+  else await db.query('DELETE FROM cards WHERE room = $1 AND id = ANY($2)', [room, rows.map(row => row.key)])
+  const kept = rows.flatMap(({ key, value }) => (value === undefined ? [] : [{ ...value, room, id: key }]))
+  await db.query('INSERT INTO cards SELECT * FROM json_populate_recordset(NULL::cards, $1)', [JSON.stringify(kept)])
+}
+
+export const sqlFeed = (pool: Pool): Feed<typeof schema> => ({
+  fields: ['cards'],
+  async position(room) {
+    const { rows } = await pool.query('SELECT position FROM feed_positions WHERE room = $1', [room])
+    return rows[0]?.position
+  },
+  async apply(batch) {
+    const db = await pool.connect()
+    const ignore = () => {} // a lost connection also fails the query
+    db.on('error', ignore)
+    try {
+      await db.query('BEGIN')
+      await write(db, batch)
+      await db.query('COMMIT')
+    } catch (error) {
+      db.release(true) // closes the connection, which rolls back
+      throw error
+    }
+    db.off('error', ignore).release()
+  },
+})
+// #endregion
