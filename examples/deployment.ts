@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,13 +22,19 @@ import { levelStorage } from 'meldkit/storage/abstract-level'
 import { checkToken } from 'meldkit/store'
 
 const db = new ClassicLevel(env.DATA)
-const http = createServer((_, response) => response.end('ok')) // for health checks
+const http = createServer()
 const server = await rooms(schema, {
   server: http,
   path: '/rooms',
   storage: room => levelStorage(db.sublevel(room)),
+  list: async () => new Set((await db.keys().all()).map(key => key.split('!')[1] as string)),
+  rateLimits: { user: { messages: 100, bytes: 1_000_000 } },
   allowedOrigins: ['https://app.example'],
   authorize: request => checkToken(env.SECRET, request, claims => claims.room === request.room && { write: true }),
+})
+http.on('request', (request, response) => {
+  const isDown = request.url === '/ready' && !server.status().isReady
+  response.writeHead(isDown ? 503 : 200).end()
 })
 http.listen(Number(env.PORT), '127.0.0.1')
 
@@ -49,6 +56,21 @@ const client = await open(schema, {
 const outcome = await client.note.change(note => note.insert(0, 'Hello')).reached('accepted', { deadline: '20s' })
 outcome.kind // => 'ok'
 await client.close()
+const probe = await fetch(`http://127.0.0.1:${port}/ready`)
+probe.status // => 200
+
+const folder = env.DATA
+// #region backup
+for (const room of await server.list()) await writeFile(`${folder}/${room}.backup`, await server.backup(room))
+// #endregion
+// #region restore
+await server.restore('notes-yesterday', await readFile(`${folder}/notes.backup`))
+// #endregion
+// #region delete
+await server.delete('notes')
+// #endregion
+await server.list() // => ['notes-yesterday']
+
 process.off('SIGTERM', stop)
 await stop()
 rmSync(env.DATA, { recursive: true })

@@ -3,7 +3,6 @@
 import { strict as assert } from 'node:assert'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
-import { memoryEngine } from 'meldkit/engine/memory'
 import { issueToken } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { WebSocket } from 'ws'
@@ -107,22 +106,3 @@ await server.reauthorize({ user: { id: 'ann' } })
 await until(() => board.status().isRefusedForGood)
 await Promise.all([board.close(), server.close()])
 http.close()
-
-const bucket = new Map<string, Uint8Array>()
-const saving = await rooms(schema, {
-  port: 0,
-  host: '127.0.0.1',
-  // #region save
-  load: room => bucket.get(room), // SELECT bytes FROM rooms WHERE name = $1
-  save: (room, bytes) => bucket.set(room, bytes), // INSERT … ON CONFLICT (name) DO UPDATE
-  // #endregion
-})
-await (await saving.open('board-7')).close()
-assert(bucket.has('board-7'))
-await saving.close()
-
-const engine = memoryEngine().relay()
-// In each process. The engine is redisRelay(url), natsRelay({ servers }) or postgresRelay(pool).
-const member = await rooms(schema, { port: 0, host: '127.0.0.1', engine })
-await (await member.open('board-7')).close()
-await member.close()

@@ -157,7 +157,7 @@ const store = [
     title: 'Run a server',
     summary: 'Serve many documents, authorize clients, and collect metrics.',
     guide: 'docs/rooms.md',
-    first: ['rooms', 'RoomsOptions', 'RoomServer'],
+    first: ['rooms', 'RoomServerOptions', 'ManagedRoomServer'],
     pattern:
       /^meldkit\/(rooms|telemetry) |src\/(store\/(token|content-rules|rule-check|observer|connections\/grant)|node\/change-filter)/,
     subtopics: { Rooms: /^meldkit\/rooms /, Telemetry: /telemetry|observer/, 'Tokens and permissions': /./ },
