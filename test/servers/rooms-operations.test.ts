@@ -11,6 +11,7 @@ import { hooks, table } from '../../examples/sql/hooks'
 import { haveServers, program } from '../../scripts/servers/programs'
 import { manageRooms } from '../rooms/managing'
 import { deadline, items, schema, sellOne, serve } from '../rooms/support'
+import { networkTo } from './support/faults'
 import { engineKinds, poolAt, relayOf } from './support/relays'
 import { startEngine } from './support/room-processes'
 
@@ -33,6 +34,17 @@ for (const kind of engineKinds)
       const engine = relayOf(kind, address)
       const { value } = await readRoom(schema, 'b', { engine }).finally(engine.close)
       expect({ ...value, cart: [...value.cart] }).toEqual({ cart: ['private'], note: '', stock: 9, motd: 'hello' })
+    })
+
+    test('an idle server is not ready while the engine is silent', async () => {
+      const { addresses, faults, close } = await networkTo([await startEngine(kind)])
+      onTestFinished(close)
+      const { server } = await serve({ engine: relayOf(kind, addresses[0]!), onError })
+      expect(server.status().isReady).toBe(true)
+      await faults.stall?.()
+      await expect.poll(server.status, slowly).toMatchObject({ isReady: false })
+      await faults.heal?.()
+      await expect.poll(server.status, slowly).toMatchObject({ isReady: true })
     })
 
     // Redis has no disk here, so it also loses the room.
