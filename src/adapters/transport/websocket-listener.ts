@@ -235,11 +235,12 @@ function acceptClient(
         tcp.cork()
         process.nextTick(uncork, tcp)
       }
-      if (frame.length <= shortBytes && socket.readyState === socket.OPEN) tcp.write(binaryMessage(frame))
+      if (frame.length <= shortBytes && socket.readyState === socket.OPEN && !isBun) tcp.write(binaryMessage(frame))
       else socket.send(frame)
-      if (tcp.writableLength > bufferedBytesMax) queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
+      if (socket.bufferedAmount > bufferedBytesMax)
+        queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
     },
-    bufferedBytes: () => tcp.writableLength,
+    bufferedBytes: () => socket.bufferedAmount,
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
     setReading: isReading => (isReading ? socket.resume() : socket.pause()),
   })
@@ -251,6 +252,8 @@ const uncork = (tcp: Socket): void => tcp.uncork()
 
 /** Longer messages are not copied. */
 const shortBytes = 1024
+/** Bun has its own ws, with a queue that direct writes to the socket would overtake. */
+const isBun = 'Bun' in globalThis
 
 /**
  * A whole WebSocket message as a server sends it (RFC 6455, section 5.2), to be written to the socket in one piece. The package ws writes its
