@@ -33,6 +33,7 @@ export const entries = {
   'meldkit/storage/classic-level': 'src/adapters/storage/classic-level.ts',
   'meldkit/storage/indexed-db': 'src/adapters/storage/indexed-db.ts',
   'meldkit/storage/memory': 'src/adapters/storage/memory.ts',
+  'meldkit/storage/sqlite': 'src/adapters/storage/sqlite.ts',
   'meldkit/store': 'src/store/index.ts',
   'meldkit/svelte': 'src/frameworks/svelte.ts',
   'meldkit/telemetry': 'src/telemetry/index.ts',

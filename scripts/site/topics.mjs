@@ -136,9 +136,9 @@ const store = [
   },
   {
     title: 'Save data',
-    summary: 'Keep a store in IndexedDB, LevelDB or a storage of your own.',
+    summary: 'Keep a store in IndexedDB, LevelDB, SQLite or a storage of your own.',
     guide: 'docs/storage.md',
-    first: ['indexedDbStorage', 'classicLevelStorage', 'levelStorage', 'memoryStorage'],
+    first: ['indexedDbStorage', 'classicLevelStorage', 'sqliteStorage', 'levelStorage', 'memoryStorage'],
     pattern: /^meldkit\/storage\/|src\/store\/adapter\.ts (Storage\w*|RecordChange)$/,
   },
   {

@@ -3,13 +3,13 @@
 
 import { createRequire } from 'node:module'
 import { eventual, pnCounter } from 'meldkit'
+import { sqliteStorage } from 'meldkit/storage/sqlite'
 import { open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { act, Suspense } from 'react'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { sqliteStorage } from '../../examples/expo/sqlite-storage'
-import { appStateListeners } from './native'
+import { appStateListeners, openDatabaseAsync } from './native'
 
 const { WebSocket }: typeof import('ws') = createRequire(`${process.cwd()}/`)('ws')
 
@@ -49,7 +49,7 @@ test('the app renders, syncs with a server and saves to SQLite', async () => {
   await expect.poll(() => server.likes.value).toBe(1)
   await shop.close()
 
-  const restarted = await open(schema, { storage: sqliteStorage('shop.db') })
+  const restarted = await open(schema, { storage: sqliteStorage(await openDatabaseAsync('shop.db')) })
   expect(restarted.likes.value).toBe(1)
   await restarted.close()
 })

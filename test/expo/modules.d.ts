@@ -1,7 +1,6 @@
 // The types of the Expo packages, which are not installed: see native.ts.
 
 declare module 'expo-sqlite' {
-  export type SQLiteDatabase = import('./native').SQLiteDatabase
   export const openDatabaseAsync: typeof import('./native').openDatabaseAsync
 }
 

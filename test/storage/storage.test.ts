@@ -9,11 +9,12 @@ import { levelStorage } from 'meldkit/storage/abstract-level'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { memoryStorage } from 'meldkit/storage/memory'
+import { sqliteStorage } from 'meldkit/storage/sqlite'
 import { type Storage, StorageError, type StorageSession } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { afterAll, describe, expect, test, vi } from 'vitest'
-import { sqliteStorage } from '../../examples/expo/sqlite-storage'
 import { fakeLocks } from '../support/locks'
+import { drivers, loadSqlJs } from '../support/sqlite'
 import { heldTimers } from '../support/timers'
 
 const folder = mkdtempSync(join(tmpdir(), 'meldkit-storage-'))
@@ -26,6 +27,12 @@ const sessionOf = async (storage: Storage): Promise<StorageSession> => {
   return opened
 }
 
+const newSqlJs = await loadSqlJs()
+const sqliteKinds = Object.entries(drivers).map(([name, driver]) => {
+  const make = (db = driver(newSqlJs())) => ({ storage: sqliteStorage(db), again: () => sqliteStorage(db) })
+  return [`sqlite, as ${name}`, make] as const
+})
+
 let made = 0
 const kinds: Record<string, () => { storage: Storage; again?: () => Storage }> = {
   memory: () => ({ storage: memoryStorage() }),
@@ -34,10 +41,7 @@ const kinds: Record<string, () => { storage: Storage; again?: () => Storage }> =
     const path = join(folder, String(made++))
     return { storage: classicLevelStorage(path), again: () => classicLevelStorage(path) }
   },
-  'the SQLite example for Expo': () => {
-    const name = `${made++}.db`
-    return { storage: sqliteStorage(name), again: () => sqliteStorage(name) }
-  },
+  ...Object.fromEntries(sqliteKinds),
   'indexed-db, on a database in memory': () => {
     const level = memoryLevel()
     const options = { locks: fakeLocks(), openLevel: () => level }
@@ -121,7 +125,7 @@ describe('one holder at a time', () => {
   const held = (storage: Storage) =>
     expect(storage.open()).rejects.toMatchObject({ name: 'StorageError', code: 'locked' })
 
-  test.each(['memory', 'classic-level', 'indexed-db, on a database in memory'])('%s', async kind => {
+  test.each(Object.keys(kinds).filter(kind => kind !== 'abstract-level'))('%s', async kind => {
     const { storage, again = () => storage } = kinds[kind]!()
     const first = await sessionOf(storage)
     await held(again())
