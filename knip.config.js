@@ -19,6 +19,7 @@ export default {
     'examples/tabs/page.ts',
     'examples/starter/{page.tsx,server.ts}',
     'examples/flights/demo/main.ts',
+    'examples/durable-object/worker.ts',
     'examples/vite/shop.ts',
     'examples/frameworks/*',
     'test/expo/native.ts',
@@ -26,6 +27,7 @@ export default {
     'bench/*.bench.ts',
     'bench/engines/main.ts',
     'scripts/*.mjs',
+    'scripts/runtimes/*.mjs',
     'scripts/servers/main.ts',
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
@@ -46,7 +48,7 @@ export default {
     'bench/engines/*.ts',
     'scripts/**/*.{js,mjs,ts}',
   ],
-  // Loaded by name in test/frameworks/ and test/expo/.
+  // Loaded by name in test/frameworks/ and test/support/.
   ignoreDependencies: ['solid-js-1', 'sql.js'],
   // The name of our TypeDoc theme, which knip takes for a package.
   ignoreUnresolved: ['site'],

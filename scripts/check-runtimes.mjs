@@ -1,0 +1,218 @@
+// `npm run check:runtimes [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with better-sqlite3.
+// It tests what docs/runtimes.md lists.
+
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { pathToFileURL } from 'node:url'
+import { buildSync } from 'esbuild'
+import { WebSocket } from 'ws'
+import { root, runNpm } from './ensure-install.mjs'
+import { installApart } from './install-apart.mjs'
+
+assert.ok(existsSync(join(root, 'dist')), 'Run "npm run build" first.')
+const packages = ['bun@1.5.0', 'deno@2.9.6', 'workerd@1.20261211.1', 'better-sqlite3@12.11.1']
+const modules = installApart('runtimes', packages)
+assert.ok(modules, `Cannot install ${packages.join(', ')}. Is the package registry reachable?`)
+
+// Bun and Deno would follow the paths of our tsconfig.json to src/, so the programs run in a folder with a copy of the package.
+const folder = mkdtempSync(join(tmpdir(), 'meldkit-runtimes-'))
+const children = new Set()
+process.on('exit', () => {
+  for (const child of children) child.kill('SIGKILL')
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+})
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+const copy = (from, to) => cpSync(join(root, from), join(folder, to), { recursive: true })
+for (const path of ['dist', 'package.json']) copy(path, `node_modules/meldkit/${path}`)
+for (const path of ['node_modules/immer', 'node_modules/ws', 'examples/durable-object', 'scripts/runtimes'])
+  copy(path, path)
+symlinkSync(join(modules, 'better-sqlite3'), join(folder, 'node_modules/better-sqlite3'))
+
+function bundle(source, target, options = { packages: 'external' }) {
+  const outfile = join(folder, target)
+  buildSync({ entryPoints: [join(folder, source)], outfile, bundle: true, format: 'esm', ...options })
+  return outfile
+}
+const load = file => import(pathToFileURL(file).href)
+const program = bundle('scripts/runtimes/program.mjs', 'program.mjs')
+const { schema } = await load(bundle('examples/durable-object/schema.ts', 'schema.mjs'))
+const { issueToken, open } = await load(join(folder, 'node_modules/meldkit/dist/store.js'))
+const { webSocket } = await load(join(folder, 'node_modules/meldkit/dist/transport/websocket.js'))
+
+const SECRET = 'a secret of 32 random characters'
+const env = { ...process.env, SECRET, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', DENO_DIR: join(folder, 'deno-dir') }
+env.BUN_RUNTIME_TRANSPILER_CACHE_PATH = '0'
+delete env.NODE_OPTIONS
+const patience = { deadline: '60s' }
+
+/** Install scripts are off, so this finds the program in the package for this platform. */
+const binary = (scope, path) => join(modules, scope, readdirSync(join(modules, scope)).sort()[0], path)
+
+/** Optimization would take most of the time of this script. */
+function compileBetterSqlite() {
+  const cwd = join(modules, 'better-sqlite3')
+  if (existsSync(join(cwd, 'build/Release/better_sqlite3.node'))) return
+  Object.assign(process.env, { CFLAGS: '-O0', CXXFLAGS: '-O0 -w' })
+  assert.equal(runNpm(['run', '--silent', 'build-release'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] }), 0)
+}
+
+function start(name, [file, ...args]) {
+  const cwd = join(folder, name)
+  mkdirSync(join(cwd, 'data'), { recursive: true })
+  // The limit only ends a program that hangs.
+  const child = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'], timeout: 180_000 })
+  children.add(child)
+  const ended = once(child, 'exit').finally(() => children.delete(child))
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  return {
+    ended,
+    kill: () => child.kill('SIGKILL') && ended,
+    async nextUrl() {
+      const { value } = await lines.next()
+      assert.ok(value, `The server on ${name} has ended.`)
+      return `ws://127.0.0.1:${JSON.parse(value).port}`
+    },
+  }
+}
+
+const succeeds = async ({ ended }) => assert.deepEqual(await ended, [0, null])
+const tokenFor = (name, shop) => issueToken(SECRET, { name, expiresIn: '1h', claims: { shop } })
+let clients = 0
+
+async function connect(url, shop, options) {
+  const replica = `client-${clients++}`
+  const peers = [webSocket(`${url}/${shop}`, { WebSocket })]
+  return open(schema, { replica, peers, credentials: await tokenFor(replica, shop), ...options })
+}
+
+/** Resolves to what a new client receives. */
+async function stateAt(url, shop) {
+  const store = await connect(url, shop)
+  assert.equal((await store.synced(patience)).kind, 'ok')
+  const stock = await store.stock.read(patience)
+  assert.equal(stock.kind, 'ok')
+  await store.close()
+  return { cart: store.cart.value, stock: stock.value }
+}
+
+/** A change of several frames and a sale get from one server to the other, which may be the same. */
+async function checkSync(url, otherUrl = url) {
+  const [store, item] = [await connect(url, 'sync'), 'x'.repeat(300_000)]
+  assert.equal((await store.cart.change(cart => cart.add(item)).reached('majority', patience)).kind, 'ok')
+  assert.equal((await store.stock.update(left => left - 1, patience)).kind, 'ok')
+  const { cart, stock } = await stateAt(otherUrl, 'sync')
+  assert.deepEqual([cart.has(item), stock], [true, 999])
+  await store.close()
+
+  let stranger
+  const reason = await new Promise(resolve => {
+    stranger = connect(otherUrl, 'sync', {
+      replica: 'eve',
+      credentials: () => tokenFor('eve', 'another'),
+      onRefused: (_, why) => resolve(why),
+    })
+  })
+  assert.match(reason, /not authorized/)
+  await (await stranger).close()
+}
+
+/** Kills the server once per round while a client writes. A round's `after` counts sales; without it, the server kills itself. */
+async function checkKills(rounds, startServer) {
+  const added = []
+  let [sold, unknown] = [0, 0]
+  for (const round of [...rounds, { isLast: true }]) {
+    const server = startServer(round)
+    const url = await server.nextUrl()
+    const { cart, stock } = await stateAt(url, 'kills')
+    assert.deepEqual(
+      added.filter(item => !cart.has(item)),
+      [],
+    )
+    assert.ok(1000 - stock >= sold && 1000 - stock <= sold + unknown, `${sold} were sold, but the stock is ${stock}.`)
+    if (round.isLast) return server.kill()
+
+    // Closing reports the changes that were in flight.
+    const store = await connect(url, 'kills', { onError() {} })
+    const killed = new AbortController()
+    const until = { ...patience, signal: killed.signal }
+    void server.ended.then(() => killed.abort())
+    const [addedBefore, soldBefore] = [added.length, sold]
+    async function add(lane) {
+      for (let i = 0; !killed.signal.aborted; i++) {
+        const item = `${clients} ${lane} ${i}`
+        if ((await store.cart.change(cart => cart.add(item)).reached('majority', until)).kind === 'ok') added.push(item)
+      }
+    }
+    async function sell() {
+      while (!killed.signal.aborted) {
+        if ((await store.stock.update(left => left - 1, until)).kind !== 'ok') unknown++
+        else sold++
+        if (sold - soldBefore >= round.after && added.length > addedBefore) void server.kill()
+      }
+    }
+    await Promise.all([add(1), add(2), add(3), sell()])
+    assert.deepEqual(await server.ended, [null, 'SIGKILL'])
+    assert.ok(added.length > addedBefore && sold > soldBefore, 'The server was killed before it confirmed anything.')
+    // The client has no storage, so nothing can send its changes again.
+    await store.close()
+  }
+}
+
+async function checkRuntime(name, runner, driver) {
+  const run = (command, ...args) => start(name, [...runner, program, command, driver, ...args])
+  await succeeds(run('storage'))
+  const server = run('server')
+  const url = await server.nextUrl()
+  await checkSync(url)
+  // Other tests cover Node as a client and in a cluster.
+  if (name !== 'node') {
+    await succeeds(run('client', `${url}/own`, await tokenFor('ann', 'own')))
+    const { cart, stock } = await stateAt(url, 'own')
+    assert.deepEqual([cart.has(driver), stock], [true, 999])
+    const cluster = run('cluster')
+    await checkSync(await cluster.nextUrl(), await cluster.nextUrl())
+    await cluster.kill()
+  }
+  await server.kill()
+  await checkKills([{ after: 10 }, { commits: 80 }], ({ commits }) => run('server', ...(commits ? [commits] : [])))
+}
+
+async function checkWorkerd() {
+  const serve = [binary('@cloudflare', 'bin/workerd'), 'serve', 'workerd.capnp', '--socket-addr=http=127.0.0.1:0']
+  const run = () => start('workerd', [...serve, '--control-fd=1'])
+  const bundleWorker = source => bundle(source, 'workerd/worker.js', { conditions: ['workerd'] })
+  copy('examples/durable-object/workerd.capnp', 'workerd/workerd.capnp')
+
+  bundleWorker('scripts/runtimes/storage.mjs')
+  const checker = run()
+  assert.equal(await (await fetch((await checker.nextUrl()).replace('ws', 'http'))).text(), 'ok')
+  await checker.kill()
+
+  bundleWorker('examples/durable-object/worker.ts')
+  const server = run()
+  await checkSync(await server.nextUrl())
+  await server.kill()
+  await checkKills([{ after: 10 }, { after: 3 }], run)
+}
+
+const denoFlags = ['--no-prompt', '--cached-only', '--node-modules-dir=manual', '-RWE', '--allow-net=127.0.0.1']
+const checks = {
+  bun: () => checkRuntime('bun', [binary('@oven', 'bin/bun'), '--no-install'], 'bun:sqlite'),
+  deno: () => checkRuntime('deno', [binary('@deno', 'deno'), 'run', ...denoFlags], 'node:sqlite'),
+  workerd: checkWorkerd,
+  node() {
+    compileBetterSqlite()
+    return checkRuntime('node', [process.execPath], 'better-sqlite3')
+  },
+}
+
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)) {
+  assert.ok(name in checks, `Expected one of ${Object.keys(checks).join(', ')}, got ${name}.`)
+  await checks[name]()
+  console.log(`${name}: ok`)
+}
