@@ -53,11 +53,12 @@ const patience = { deadline: '60s' }
 /** Install scripts are off, so this finds the program in the package for this platform. */
 const binary = (scope, path) => join(modules, scope, readdirSync(join(modules, scope)).sort()[0], path)
 
-/** Optimization would take most of the time of this script. */
+/** Optimization and unused extensions would take most of the time of this script. */
 function compileBetterSqlite() {
   const cwd = join(modules, 'better-sqlite3')
   if (existsSync(join(cwd, 'build/Release/better_sqlite3.node'))) return
-  Object.assign(process.env, { CFLAGS: '-O0', CXXFLAGS: '-O0 -w' })
+  const without = ['FTS3', 'FTS4', 'FTS5', 'GEOPOLY', 'RTREE'].map(name => `-USQLITE_ENABLE_${name}`)
+  Object.assign(process.env, { CFLAGS: `-O0 ${without.join(' ')}`, CXXFLAGS: '-O0 -w' })
   assert.equal(runNpm(['run', '--silent', 'build-release'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] }), 0)
 }
 
