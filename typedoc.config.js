@@ -40,6 +40,9 @@ export default {
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
+    'SyncDatabase',
+    'ExpoDatabase',
+    'DurableStorage',
     'SequenceState',
     'Items',
     'Verdict',

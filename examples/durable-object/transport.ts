@@ -58,8 +58,8 @@ export function webSocketPairs(): Transport & { upgrade(request: Request): Respo
       if (host === undefined) return new Response('The store is restarting.', { status: 503 })
       const { 0: client, 1: server } = new WebSocketPair()
       accept(server, request, host)
-      const response = { status: 101, webSocket: client, headers: { 'Sec-WebSocket-Protocol': subprotocol } }
-      return new Response(null, response as ResponseInit)
+      const response = { status: 101, webSocket: client as never, headers: { 'Sec-WebSocket-Protocol': subprotocol } }
+      return new Response(null, response)
     },
   }
 }
