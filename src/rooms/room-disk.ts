@@ -4,6 +4,7 @@
  */
 
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
+import { trialKey } from '../store/disk'
 import { identityIn } from './records'
 import type { Loaded, RoomSession } from './saved-storage'
 import { openSession, recordsIn } from './storages'
@@ -24,7 +25,6 @@ export class RoomDisk implements Storage {
   private isFirst = true
   /** The end of the steps that wait. Undefined if none does, so that a write starts at once. */
   private turn: Promise<void> | undefined = undefined
-  private lastWrite: Promise<void> | undefined = undefined
   private held: Signal | undefined = undefined
 
   /** @param session is open already, and is the one that the store gets first. */
@@ -50,10 +50,7 @@ export class RoomDisk implements Storage {
   }
 
   write(changes: readonly RecordChange[]): Promise<void> {
-    const start = (): Promise<void> => {
-      this.lastWrite = this.session.write(changes)
-      return this.lastWrite
-    }
+    const start = (): Promise<void> => this.session.write(changes)
     // The next step does not wait for the write to end, since `save` joins the writes of two seconds.
     return this.turn ? this.inTurn(() => [start()]).then(([written]) => written) : start()
   }
@@ -69,7 +66,8 @@ export class RoomDisk implements Storage {
   async read(): Promise<Loaded> {
     return this.inTurn(async () => {
       if (this.session.isLive !== true) {
-        await this.lastWrite
+        // It fails after a failed write, or if another connection has written. The store must then read the storage itself.
+        await this.session.write([{ key: trialKey, value: undefined }])
         await this.session.close()
         this.session = await openSession(this.storage)
       }
@@ -96,7 +94,6 @@ export class RoomDisk implements Storage {
       throw error
     }
     this.session = session
-    this.lastWrite = undefined
   }
 
   private inTurn<T>(step: () => T | Promise<T>): Promise<T> {

@@ -5,11 +5,13 @@ import { DecodeError, eventual, pnCounter } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { memoryStorage } from 'meldkit/storage/memory'
+import { sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
 import { open, type StorageSession } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, test, vi } from 'vitest'
 import { checksum, putUint32 } from '../../src/core/codec/checksum'
 import { decodeBackup, encodeBackup } from '../../src/rooms/backup-format'
+import { drivers, loadSqlJs } from '../support/sqlite'
 import { manageRooms } from './managing'
 import { member, two } from './members'
 import { connect, deadline, items, type Options, revisionTable, schema, sellOne, serve, table, until } from './support'
@@ -21,9 +23,17 @@ function level(db = new MemoryLevel()): Options {
   }
 }
 
+const newSqlJs = await loadSqlJs()
+
+function sqlite(run = newSqlJs()): Options {
+  const db = drivers['better-sqlite3']!(run)
+  return { storage: room => sqliteStorage(db, room), list: () => sqliteNames(db) }
+}
+
 test.each<[string, () => Options]>([
   ['memory', () => ({})],
-  ['a storage', level],
+  ['LevelDB', level],
+  ['SQLite', sqlite],
   ['load and save', () => ({ ...revisionTable().hooks, saveAfter: 0 })],
 ])('rooms are managed in %s', async (_, options) => {
   const served = await serve(options())
@@ -135,6 +145,17 @@ describe('a backup', () => {
     await server.restore('a', backups[0]!)
     const bob = await join('a')
     await until(() => bob.cart.value.size === 5 && bob.note.value === 'xxxxx')
+  })
+
+  test('does not hide from a server that another one has written to its SQLite database', async () => {
+    const run = newSqlJs()
+    const [old, next] = [await serve({ ...sqlite(run), onError() {} }), await serve(sqlite(run))]
+    const ann = await old.join('a')
+    await ann.stock.update(() => 1, deadline)
+    await (await next.join('a')).stock.update(sellOne, deadline)
+    await next.server.close()
+    await old.server.backup('a').catch(() => {})
+    await expect.poll(() => ann.stock.read(deadline)).toMatchObject({ kind: 'ok', value: 0 })
   })
 
   test('moves a room to a server with another storage and another name', async () => {
