@@ -32,7 +32,8 @@ export function shownLines(schema: Translator, blocks: readonly Node[], start: n
     return nodes.map(node => {
       const at = next
       next += node.nodeSize
-      if (isContainer(node)) return { ...schema.shapeOf(node), children: trees(node.children, at) }
+      // `node.children` needs prosemirror-model 1.24.
+      if (isContainer(node)) return { ...schema.shapeOf(node), children: trees(node.content.content, at) }
       let end = -1
       const lines = unitsOf(node.content)
         .split('\n')

@@ -47,7 +47,8 @@ export function tiptap(handle: TextHandle, options: ProseMirrorOptions = {}): Ex
     name: 'meldkit',
     // The commands of the last extension win.
     priority: 1,
-    onBeforeCreate: ({ editor }) => void editor.on('mount', start),
+    // Tiptap 2 and the first versions of 3 have no `mount` event. They emit `create` a task later.
+    onBeforeCreate: ({ editor }) => void editor.on('mount', start).on('create', start),
     addCommands: () => ({ undo: command('undo'), redo: command('redo') }) as object,
     addProseMirrorPlugins: () => [plugin],
   })
