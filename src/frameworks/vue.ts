@@ -4,7 +4,9 @@
  * @see docs/frameworks/vue.md
  * @packageDocumentation
  */
-import { type ComputedRef, computed, type MaybeRefOrGetter, shallowRef, toRaw, toValue, watch } from 'vue'
+import type { ComputedRef, MaybeRefOrGetter } from 'vue'
+import * as vue from 'vue'
+import { checkPeerVersion } from '../core/base/peer-version'
 import type { StoreStatus } from '../store/status'
 import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
 import { kept } from './kept'
@@ -60,8 +62,8 @@ export function useView<S extends Sources, R>(
   sources: MaybeRefOrGetter<S>,
   selector: (...values: ValuesOf<S>) => R,
 ): ComputedRef<R> {
-  const values = useLive(sources, raw => combined('useView', listOf(raw).map(toRaw)))
-  return computed(before => kept(before as R, selector(...(values.value as ValuesOf<S>))))
+  const values = useLive(sources, raw => combined('useView', listOf(raw).map(vue.toRaw)))
+  return vue.computed(before => kept(before as R, selector(...(values.value as ValuesOf<S>))))
 }
 
 /**
@@ -85,12 +87,14 @@ export function useStatus(store: MaybeRefOrGetter<WithStatus>): ComputedRef<Stor
 }
 
 function useLive<Source, V>(source: MaybeRefOrGetter<Source>, liveOf: (source: Source) => Live<V>): ComputedRef<V> {
+  // On a server, older versions never clean up the watcher below.
+  checkPeerVersion('vue', '3.5', vue.version)
   // Without `toRaw`, a store inside `ref()` or `reactive()` would return its values as deep proxies.
-  const raw = (): Source => toRaw(toValue(source))
+  const raw = (): Source => vue.toRaw(vue.toValue(source))
   // Read outside the watcher, where Vue would only log a wrong argument.
-  const value = shallowRef(liveOf(raw()).value)
+  const value = vue.shallowRef(liveOf(raw()).value)
   // On a server, Vue runs an immediate watcher once and cleans it up right away.
-  watch(
+  vue.watch(
     raw,
     (next, _, onCleanup) => {
       const live = liveOf(next)
@@ -99,5 +103,5 @@ function useLive<Source, V>(source: MaybeRefOrGetter<Source>, liveOf: (source: S
     },
     { immediate: true },
   )
-  return computed(() => value.value)
+  return vue.computed(() => value.value)
 }

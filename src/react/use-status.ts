@@ -1,9 +1,9 @@
 /**
  * The status of a store in a component: saved, synced, who is there.
  */
-import { useSyncExternalStore } from 'react'
 import type { WithStatus } from '../frameworks/follow'
 import type { StoreStatus } from '../store/status'
+import { useSyncExternalStore } from './external-store'
 import { useServerSide } from './hydration'
 
 /**

@@ -2,9 +2,10 @@
  * An undo history in a component.
  */
 
-import { useMemo, useSyncExternalStore } from 'react'
+import { useMemo } from 'react'
 import { invariant, show } from '../core/base/error'
 import type { UndoHandle } from '../edit/undo-of'
+import { useSyncExternalStore } from './external-store'
 
 /** The state and the click handlers for undo and redo buttons. */
 export interface UndoControls extends Pick<UndoHandle, 'undo' | 'redo'> {

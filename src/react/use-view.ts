@@ -1,10 +1,11 @@
 /**
  * Hooks for live data. A component re-renders only when the data that it shows changes.
  */
-import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react'
+import { useCallback, useEffect, useMemo, useRef } from 'react'
 import { follow, type Live } from '../frameworks/follow'
 import { kept } from '../frameworks/kept'
 import { combined, listOf, type Sources, type ValuesOf } from '../frameworks/sources'
+import { useSyncExternalStore } from './external-store'
 import { serverSideIn, useServerSide, useServerSides } from './hydration'
 
 /**

@@ -3,19 +3,17 @@
  *
  * The application's SDK collects them. Without an SDK, OpenTelemetry drops everything at little cost.
  */
-import {
-  type Attributes,
-  type BatchObservableResult,
-  type Histogram,
-  type MeterProvider,
-  metrics,
-  type Span,
-  SpanKind,
-  SpanStatusCode,
-  type Tracer,
-  type TracerProvider,
-  trace,
+import type {
+  Attributes,
+  BatchObservableResult,
+  Histogram,
+  MeterProvider,
+  Span,
+  Tracer,
+  TracerProvider,
 } from '@opentelemetry/api'
+import * as api from '@opentelemetry/api'
+import { checkPeer } from '../core/base/peer-version'
 import type { ObservedData, StoreObserver } from '../store/observer'
 import type { StoreStatus } from '../store/status'
 import { counterOf, gaugeOf, histogramOf } from './instruments'
@@ -47,10 +45,9 @@ export interface TelemetryOptions {
  *
  * @see docs/telemetry.md
  */
-export function telemetry({
-  meterProvider = metrics.getMeterProvider(),
-  tracerProvider = trace.getTracerProvider(),
-}: TelemetryOptions = {}): StoreObserver {
+export function telemetry(options: TelemetryOptions = {}): StoreObserver {
+  checkPeer('@opentelemetry/api', '1.3', api.metrics !== undefined)
+  const { meterProvider = api.metrics.getMeterProvider(), tracerProvider = api.trace.getTracerProvider() } = options
   const meter = meterProvider.getMeter('meldkit')
   const tracer = tracerProvider.getTracer('meldkit')
   const reads = counterOf(meter, 'meldkit.data.reads')
@@ -90,12 +87,15 @@ export function telemetry({
     operation({ name, on }, run) {
       const attributes = { 'meldkit.operation.name': name, ...(on && attributesOf(on)) }
       const title = on === undefined ? name : `${name} ${on.data}`
-      return measured({ tracer, histogram: operations, title, kind: SpanKind.INTERNAL, attributes }, run)
+      return measured({ tracer, histogram: operations, title, kind: api.SpanKind.INTERNAL, attributes }, run)
     },
     call({ name, label }, run) {
       const system = systemOf(label)
       const attributes = { 'db.system.name': system, 'db.operation.name': name }
-      return measured({ tracer, histogram: calls, title: `${name} ${system}`, kind: SpanKind.CLIENT, attributes }, run)
+      return measured(
+        { tracer, histogram: calls, title: `${name} ${system}`, kind: api.SpanKind.CLIENT, attributes },
+        run,
+      )
     },
     served: roomMetrics(meter),
     opened(status) {
@@ -124,7 +124,7 @@ interface Measure {
   readonly tracer: Tracer
   readonly histogram: Histogram
   readonly title: string
-  readonly kind: SpanKind
+  readonly kind: api.SpanKind
   readonly attributes: Attributes
 }
 
@@ -142,7 +142,7 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
       const name = error instanceof Error ? error.name : 'unknown'
       ending = { 'error.type': name }
       // Its message may show values of data.
-      span.setStatus({ code: SpanStatusCode.ERROR, message: name })
+      span.setStatus({ code: api.SpanStatusCode.ERROR, message: name })
       throw error
     } finally {
       histogram.record((performance.now() - begunMs) / 1000, { ...attributes, ...ending })
@@ -155,6 +155,6 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
 function endingOf(result: unknown, span: Span): Attributes {
   const { kind } = (typeof result === 'object' && result !== null ? result : {}) as { readonly kind?: unknown }
   if (kind !== 'failed' && kind !== 'unknown') return kind === 'ok' ? { 'meldkit.outcome': 'ok' } : {}
-  span.setStatus({ code: SpanStatusCode.ERROR, message: kind })
+  span.setStatus({ code: api.SpanStatusCode.ERROR, message: kind })
   return { 'meldkit.outcome': kind, 'error.type': kind }
 }

@@ -4,9 +4,11 @@
  * The client's offline queue and resending are off. So a call to an unreachable server fails immediately, and a write is applied at
  * most once. A connection is used only after the server has reported its mode and role. Clusters and replicas are rejected.
  */
-import { Redis, type RedisOptions } from 'ioredis'
+import type { Redis, RedisOptions } from 'ioredis'
+import * as ioredis from 'ioredis'
 import { InvariantError } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
+import { checkPeer } from '../../core/base/peer-version'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import { answers } from './answers'
 
@@ -78,16 +80,17 @@ export const noCluster = 'Redis Cluster is not supported. Use a server without c
 /**
  * Returns the ioredis options for an address, without connecting.
  *
- * @throws InvariantError `argument` for a Cluster, or for a value that is not an address.
+ * @throws InvariantError `argument` for a Cluster, a value that is not an address, or an unsupported version of ioredis.
  */
 export function redisOptions(address: RedisAddress): RedisOptions & typeof fixed {
+  checkPeer('ioredis', '5.2.5', ioredis.Redis !== undefined)
   const { isCluster, options, condition, sendCommand } = (address ?? {}) as Partial<Redis>
   if (isCluster || Array.isArray(address)) throw new InvariantError('argument', noCluster, undefined)
   try {
     if (sendCommand && isCluster === undefined) throw new TypeError()
     const given = sendCommand ? { ...options, db: condition?.select ?? options?.db } : address
     // The first argument wins, also over the query of a URL.
-    const parsed = new Redis(fixed as never, given as never).options
+    const parsed = new ioredis.Redis(fixed as never, given as never).options
     return { sentinelCommandTimeout: 3000, ...parsed, ...fixed }
   } catch {
     // The error of the URL parser would show the password.
@@ -103,7 +106,7 @@ export const isDemoted = (reason: string): boolean => /\b(READONLY|MASTERDOWN) /
 export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}): RedisLink {
   let failures = 0
   const retryStrategy = () => Math.min(firstMs * 2 ** failures++, mostMs)
-  const client = new Redis({ ...redisOptions(address), retryStrategy })
+  const client = new ioredis.Redis({ ...redisOptions(address), retryStrategy })
   const { host = '', port, path, sentinels, name, db, keyPrefix = '' } = client.options
   const label = sentinels ? `${name} (Sentinel)` : path || `${host.includes(':') ? `[${host}]` : host}:${port}`
   const { within, pause, isClosed, close } = answers()

@@ -8,3 +8,10 @@ import { invariant } from './error'
 export function checkPeer(name: string, oldest: string, isSupported: boolean): void {
   invariant(isSupported, 'argument', () => `This entry point needs ${name} ${oldest} or newer. Update that package.`)
 }
+
+/**
+ * @param version the version that the package reports. A build that reports none counts as too old.
+ * @throws InvariantError `argument`
+ */
+export const checkPeerVersion = (name: string, oldest: string, version = ''): void =>
+  checkPeer(name, oldest, version.localeCompare(oldest, 'en', { numeric: true }) >= 0)

@@ -1,8 +1,10 @@
 /** Runs generated histories, checks every law on each, and shrinks the failures. Independent of any test framework. */
 
-import fc, { type Arbitrary } from 'fast-check'
+import type { Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
+import { checkFastCheck } from './fast-check-version'
 import type { History, Step } from './history'
 import { interpret, type World } from './interpret'
 import type { Law } from './law'
@@ -298,6 +300,7 @@ export interface HistoryOptions {
  * ```
  */
 export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOptions = {}): Arbitrary<History<Op>> {
+  checkFastCheck()
   return fc.record({
     steps: fc.oneof(
       { weight: 3, arbitrary: fc.array(stepOf(edits), { minLength: 1, maxLength: stepsMax, size: 'max' }) },

@@ -1,7 +1,9 @@
 /** Commands for fast-check's model-based testing of replicas. The simulator covers protocols and time. */
-import fc, { type Arbitrary, type Command } from 'fast-check'
+import type { Arbitrary, Command } from 'fast-check'
+import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
+import { checkFastCheck } from './fast-check-version'
 import { replicaNames } from './history'
 import {
   deliver,
@@ -63,6 +65,7 @@ export function replicaCommands<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
   names: readonly string[] = replicaNames,
 ): Arbitrary<ReplicaCommand>[] {
+  checkFastCheck()
   const at = fc.nat(names.length - 1)
   const name = (of: number) => names[of] as string
   const edits = fc

@@ -5,7 +5,7 @@
  * numbers in a sample, its leaves, are replaced by earlier ones whenever the arbitrary could have generated the result.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { randomFrom, randomInt } from '../../core/base/random'
 import { isBytes } from '../../core/codec/byte-values'
 import { isPlainObject } from '../../core/codec/value'

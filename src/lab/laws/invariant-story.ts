@@ -1,6 +1,6 @@
 /** Writes a history that breaks the invariant, and the remedy, as text. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pathText } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import { textOf } from '../../core/codec/plain'
