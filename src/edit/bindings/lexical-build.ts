@@ -36,7 +36,9 @@ function $leaf(text: string, marks: Values, isCode: boolean): LexicalNode {
     return $create({ ...json, mode: 'token', $: { meldkit: embed } }) as LexicalNode
   }
   const { type = text === '\t' ? 'tab' : 'text', attrs } = readShape(marks.textNode) ?? {}
-  const node = type !== 'root' && $create({ ...json, ...attrs, ...textJson(marks), text, type })
+  // Older versions reject a tab without its flag for "unmergeable".
+  const detail = type === 'tab' ? 2 : 0
+  const node = type !== 'root' && $create({ ...json, detail, ...attrs, ...textJson(marks), text, type })
   return node && $isTextNode(node) && node.getTextContent() === text ? node : ($create(json) as LexicalNode)
 }
 
@@ -100,7 +102,8 @@ export function $blocks(stored: readonly Line[]): [LexicalNode[], Line[]] {
 
   function $items(tree: Tree, own: Values): ElementNode[] {
     if (!tree.children) return $simple(tree, 'listitem', { ...own, indent: 0 })
-    if (listTypes.has(tree.type)) return [$filled($element({ type: 'listitem' }) as ElementNode, [$list(tree)])]
+    if (listTypes.has(tree.type))
+      return [$filled($element({ type: 'listitem', indent: 0 }) as ElementNode, [$list(tree)])]
     return tree.children.flatMap(child => $items(child, own))
   }
 

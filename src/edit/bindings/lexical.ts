@@ -4,6 +4,8 @@
  * @packageDocumentation
  */
 
+// Newer names come from here, so that an old version gets an explanation instead of a missing export.
+import * as lexical from 'lexical'
 import {
   $createRangeSelection,
   $getNodeByKey,
@@ -15,19 +17,15 @@ import {
   type BaseSelection,
   CAN_REDO_COMMAND,
   CAN_UNDO_COMMAND,
-  COLLABORATION_TAG,
   COMMAND_PRIORITY_CRITICAL,
-  getDOMTextNode,
-  HISTORIC_TAG,
   type LexicalEditor,
   type PointType,
   REDO_COMMAND,
-  SKIP_DOM_SELECTION_TAG,
-  SKIP_SCROLL_INTO_VIEW_TAG,
   UNDO_COMMAND,
   type UpdateListenerPayload,
 } from 'lexical'
 import { invariant } from '../../core/base/error'
+import { checkPeerVersion } from '../../core/base/peer-version'
 import type { Binding, BindingOptions, EditorAdapter, EditorUpdate, TextHandle } from '../adapter'
 import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'
@@ -43,7 +41,7 @@ const ownTag = 'meldkit'
 /**
  * Keeps a Lexical editor in sync with a `text`, `richText` or `richDocument` field.
  *
- * @throws InvariantError `argument` if `editor` is not a Lexical editor, is already bound or is updating, or the field has no text.
+ * @throws InvariantError `argument` if `editor` is not a Lexical editor, is already bound or is updating, if Lexical is too old, or if the field has no text.
  *
  * @example
  * ```ts
@@ -63,6 +61,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {
     return 'bindLexical: expected a Lexical editor that is not bound yet. Do not call it during an update.'
   })
+  checkPeerVersion('lexical', '0.38.2', (editor.constructor as typeof LexicalEditor).version)
   let tag = ''
   const model: EditorAdapter['model'] = type => {
     tag = type.tag
@@ -78,6 +77,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   let overlay: CaretOverlay | undefined
   let shownCarets: readonly ShownCaret[] = []
   let knownRange: StaticRangeInit | undefined
+  let detachRoot: (() => void) | null | undefined
   let isLocked = false
 
   const read = <T>($read: () => T): T => editor.getEditorState().read($read, { editor })
@@ -99,7 +99,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     knownRange = domRange()
     if (update.tags.has(ownTag)) return
     const changes = read(() => content.$edits(update))
-    if (changes.length > 0) core.edit(changes, { isUndoable: !update.tags.has(HISTORIC_TAG) })
+    if (changes.length > 0) core.edit(changes, { isUndoable: !update.tags.has(lexical.HISTORIC_TAG) })
     else if (update.dirtyElements.size > 0) core.pull()
     reportSelection()
     overlay?.draw()
@@ -124,7 +124,11 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
 
   /** Transforms are skipped: the author's editor ran them, and every reader would send their result again. */
   function apply($change: () => void, selection?: TextSelection, isUndo = false): void {
-    const tags = [ownTag, HISTORIC_TAG, ...(isUndo ? [] : [COLLABORATION_TAG, SKIP_SCROLL_INTO_VIEW_TAG])]
+    const tags = [
+      ownTag,
+      lexical.HISTORIC_TAG,
+      ...(isUndo ? [] : [lexical.COLLABORATION_TAG, lexical.SKIP_SCROLL_INTO_VIEW_TAG]),
+    ]
     const $update = () => {
       const before = $getSelection()?.clone()
       const nodes = $isRangeSelection(before) ? undefined : before?.getNodes()
@@ -141,7 +145,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     editor.update($update, {
       discrete: true,
       skipTransforms: true,
-      tag: hasFocus() ? tags : [...tags, SKIP_DOM_SELECTION_TAG],
+      tag: hasFocus() ? tags : [...tags, lexical.SKIP_DOM_SELECTION_TAG],
     })
   }
 
@@ -199,7 +203,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   function $domPointAt(position: number): DomPoint | undefined {
     const [node, offset] = content.$pointAt(position)
     const element = editor.getElementByKey(node.getKey())
-    const text = $isTextNode(node) && getDOMTextNode(element)
+    const text = $isTextNode(node) && lexical.getDOMTextNode(element)
     if (text) return [text, Math.min(offset, text.length)]
     return element ? [element, Math.min(offset, element.childNodes.length)] : undefined
   }
@@ -229,7 +233,11 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   const stops = [
     core.destroy,
     editor.registerUpdateListener(onUpdate),
-    editor.registerRootListener(root => (root ? attach(root) : undefined)),
+    // Older versions ignore a function that the listener returns. All versions call it with null at the end.
+    editor.registerRootListener(root => {
+      detachRoot?.()
+      detachRoot = root && attach(root)
+    }),
     ...directions.flatMap(([direction, command, canCommand]) => [
       editor.registerCommand(
         command,
