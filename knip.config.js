@@ -28,7 +28,7 @@ export default {
     'bench/engines/main.ts',
     'scripts/*.mjs',
     'scripts/runtimes/*.mjs',
-    'scripts/servers/main.ts',
+    'scripts/servers/{main,one-of-each}.ts',
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',
     'test/node/check-nodes.ts',

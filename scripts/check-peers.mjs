@@ -1,0 +1,120 @@
+// `npm run check:peers`: no optional peer dependency blocks an install, the built package works with the oldest supported version of
+// each, and it explains an unsupported one. `--deep` adds versions in between, and the two largest packages: etcd3 and Monaco.
+// It skips servers that are not installed, unless REQUIRE_SERVERS=1.
+
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { ensureBuilt } from './build.mjs'
+import { root, runNpm } from './ensure-install.mjs'
+import { installApart } from './install-apart.mjs'
+import { oldest, others, refused } from './peers.mjs'
+import { importTs } from './run-ts.mjs'
+
+/** Packages that an application installs in the same version as a peer. */
+const companions = { react: 'react-dom', '@tiptap/core': '@tiptap/pm', '@codemirror/view': '@codemirror/language' }
+const { 'editor/monaco': monaco, 'engine/etcd': etcd, ...small } = oldest
+const isDeep = process.argv.includes('--deep')
+
+await ensureBuilt()
+checkInstall(['ioredis@5', '@tiptap/core@2', 'react@17'])
+
+const { startOneOfEach } = await importTs('scripts/servers/one-of-each.ts')
+const { addresses, missing, stop } = await startOneOfEach(isDeep ? [] : ['etcd'])
+try {
+  checkUses(small)
+  checkUses(refused, true)
+  if (isDeep) for (const versions of [{ 'engine/etcd': etcd }, ...others]) checkUses(versions)
+} finally {
+  await stop()
+}
+if (isDeep) checkMonaco()
+
+function report(what, problem) {
+  console.log(problem ? `FAILED ${what}\n${problem}` : `ok ${what}`)
+  if (problem) process.exitCode = 1
+}
+
+/** npm resolves peers from the manifest alone, so nothing else is packed or downloaded. */
+function checkInstall(packages) {
+  const cwd = mkdtempSync(join(tmpdir(), 'meldkit-peers-'))
+  cpSync(join(root, 'package.json'), join(cwd, 'package', 'package.json'))
+  spawnSync('tar', ['-czf', 'meldkit.tgz', 'package'], { cwd })
+  writeFileSync(join(cwd, 'package.json'), '{}')
+  const flags = ['--package-lock-only', '--ignore-scripts', '--no-audit', '--prefer-offline', '--loglevel=error']
+  const status = runNpm(['install', ...flags, ...packages, './meldkit.tgz'], { cwd, stdio: ['ignore', 'ignore', 2] })
+  rmSync(cwd, { recursive: true })
+  report(`npm install beside ${packages.join(', ')}`, status !== 0 && 'See above.')
+}
+
+function specsOf(peers) {
+  return Object.entries(peers).map(([name, version]) => `${name}@${version}`)
+}
+
+/** Returns a folder whose programs get these versions, and the project's version of every other package. */
+function folderWith(peers) {
+  const all = { ...peers }
+  for (const [name, companion] of Object.entries(companions)) if (name in peers) all[companion] = peers[name]
+  const modules = installApart('peers', specsOf(all))
+  if (modules === undefined) throw new Error('The peers could not be installed. Is the package registry reachable?')
+  const folder = join(dirname(modules), 'app')
+  rmSync(folder, { recursive: true, force: true })
+  mkdirSync(folder)
+  return folder
+}
+
+/** Runs scripts/peer-uses.mjs for the entry points of `versions`. */
+function checkUses(versions, isRefused = false) {
+  const cwd = folderWith(Object.assign({}, ...Object.values(versions)))
+  for (const path of ['dist', 'package.json'])
+    cpSync(join(root, path), join(cwd, 'node_modules', 'meldkit', path), { recursive: true })
+  // Otherwise `meldkit` would mean the project itself.
+  writeFileSync(join(cwd, 'package.json'), '{}')
+  cpSync(join(root, 'scripts', 'peer-uses.mjs'), join(cwd, 'uses.mjs'))
+  const entries = Object.keys(versions).filter(entry => !missing.some(kind => entry === `engine/${kind}`))
+  const isForPages = entry => /^(editor|react|solid|vue)/.test(entry)
+  const errors = {
+    ...errorsOf(
+      entries.filter(entry => !isForPages(entry)),
+      cwd,
+    ),
+    ...errorsOf(entries.filter(isForPages), cwd, ['--conditions=browser']),
+  }
+  for (const [entry, error] of Object.entries(errors)) {
+    const what = `meldkit/${entry} ${isRefused ? 'refuses' : 'works with'} ${specsOf(versions[entry]).join(', ')}`
+    report(what, isRefused ? !isExplanation(error, entry) && (error ?? 'It threw no error.') : error)
+  }
+}
+
+function errorsOf(entries, cwd, flags = []) {
+  if (entries.length === 0) return {}
+  const args = [...flags, 'uses.mjs', JSON.stringify({ entries, servers: addresses })]
+  const options = { cwd, encoding: 'utf8', timeout: 600_000 }
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, options)
+  if (status !== 0) throw new Error(`scripts/peer-uses.mjs did not finish:\n${stderr}`)
+  return JSON.parse(stdout.split('\n').at(-1))
+}
+
+function isExplanation(error, entry) {
+  const [[name, version]] = Object.entries(oldest[entry])
+  return new RegExp(`^InvariantError: .* ${name} ${version.replace(/(\.0)+$/, '')} `, 'i').test(error)
+}
+
+/** Runs the browser tests of Monaco in a copy of the project. */
+function checkMonaco() {
+  const cwd = folderWith(monaco)
+  for (const path of ['src', 'test', 'examples', 'scripts', 'package.json', 'tsconfig.json', 'vitest.config.ts'])
+    cpSync(join(root, path), join(cwd, path), { recursive: true })
+  // This version has the editor and its features under other paths.
+  const driver = join(cwd, 'test', 'editors', 'drivers', 'monaco.ts')
+  const code = readFileSync(driver, 'utf8')
+    .replace('monaco-editor/editor', 'monaco-editor/esm/vs/editor/editor.api.js')
+    .replace('features/find/register', 'esm/vs/editor/contrib/find/browser/findController.js')
+    .replace('features/linesOperations/register', 'esm/vs/editor/contrib/linesOperations/browser/linesOperations.js')
+  writeFileSync(driver, code)
+  const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', 'editors/monaco']
+  const env = { ...process.env, MELDKIT_TESTS: 'editors' }
+  const { status } = spawnSync(process.execPath, args, { cwd, env, stdio: 'inherit' })
+  report(`meldkit/editor/monaco works with ${specsOf(monaco)}`, status !== 0 && 'See above.')
+}
