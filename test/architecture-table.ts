@@ -182,7 +182,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   telemetry: {
     holds: 'metrics and traces of stores',
-    mayImport: ['store/observer', 'store/platform', 'store/status'],
+    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status'],
     packages: { '@opentelemetry/api': 'telemetry' },
     impure: true,
   },

@@ -10,7 +10,7 @@ export function checkPeer(name: string, oldest: string, isSupported: boolean): v
 }
 
 /**
- * @param version the version that the package reports. A build that reports none counts as too old.
+ * @param version the version that the package reports. A build that reports none counts as unsupported.
  * @throws InvariantError `argument`
  */
 export const checkPeerVersion = (name: string, oldest: string, version = ''): void =>
