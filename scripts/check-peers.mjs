@@ -3,7 +3,7 @@
 // It skips servers that are not installed, unless REQUIRE_SERVERS=1.
 
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ensureBuilt } from './build.mjs'
@@ -104,7 +104,8 @@ function isExplanation(error, entry) {
 /** Runs the browser tests of Monaco in a copy of the project. */
 function checkMonaco() {
   const cwd = folderWith(monaco)
-  for (const path of ['src', 'test', 'examples', 'scripts', 'package.json', 'tsconfig.json', 'vitest.config.ts'])
+  const configs = readdirSync(root).filter(name => name.startsWith('tsconfig'))
+  for (const path of ['src', 'test', 'examples', 'scripts', 'bench', 'package.json', 'vitest.config.ts', ...configs])
     cpSync(join(root, path), join(cwd, path), { recursive: true })
   // This version has the editor and its features under other paths.
   const driver = join(cwd, 'test', 'editors', 'drivers', 'monaco.ts')
