@@ -48,7 +48,7 @@ test('a version is saved, listed, read, compared, restored and removed, also aft
 
 test('versions keep their order when the clock goes back', async () => {
   let behindMs = 0
-  const { server } = await serve({ clock: { ...systemClock, wallMs: () => Date.now() - behindMs } })
+  const { server } = await serve({ clock: { ...systemClock, wallMs: () => 1_800_000_000_000 - behindMs } })
   for (const name of ['first', 'second', 'third']) {
     await server.versions('a').save(name)
     behindMs += 60_000

@@ -14,4 +14,6 @@ export function checkPeer(name: string, oldest: string, isSupported: boolean): v
  * @throws InvariantError `argument`
  */
 export const checkPeerVersion = (name: string, oldest: string, version = ''): void =>
-  checkPeer(name, oldest, version.localeCompare(oldest, 'en', { numeric: true }) >= 0)
+  checkPeer(name, oldest, sortable(version) >= sortable(oldest))
+
+const sortable = (version: string): string => version.replace(/\d+/g, digits => digits.padStart(9, '0'))
