@@ -19,7 +19,8 @@ const listener = webSocketServer({ port: 0, host: '127.0.0.1', allowedOrigins: [
 const server = await open(schema, {
   replica: 'server',
   peers: [listener],
-  authorize: (_, hello) => checkToken(secret, hello, ({ role }) => ({ write: role === 'editor' })),
+  authorize: (_, hello) =>
+    checkToken(secret, hello, ({ role }) => ({ write: role === 'editor' }), { audience: 'notes' }),
 })
 // #endregion
 const url = `ws://127.0.0.1:${listener.address()?.port}`
@@ -27,7 +28,12 @@ const url = `ws://127.0.0.1:${listener.address()?.port}`
 // #region token
 import { issueToken } from 'meldkit/store'
 
-const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h', claims: { role: 'editor' } })
+const token = await issueToken(secret, {
+  name: 'ann:phone',
+  expiresIn: '1h',
+  audience: 'notes',
+  claims: { role: 'editor' },
+})
 
 // #endregion
 

@@ -108,5 +108,5 @@ export type {
   StoreValue,
   StoreVerbs,
 } from './store'
-export { checkToken, issueToken, type TokenClaims, type TokenOptions } from './token'
+export { type CheckTokenOptions, checkToken, issueToken, type TokenClaims, type TokenOptions } from './token'
 export type { Subscribe, SubscribeOptions } from './watchers'

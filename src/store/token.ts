@@ -1,10 +1,10 @@
 /**
  * Tokens that prove the name of a replica: JSON Web Tokens (RFC 7519) signed with HS256, which any backend can issue.
  *
- * Other algorithms and user sign-in are out of scope. The backend that signs users in issues the token, and `authorize` checks it.
+ * The backend that signs users in issues the token, and `authorize` checks it. For other algorithms, see docs/security.md#sign-in-providers.
  */
 import { type Duration, duration } from '../core/base/duration'
-import { invariant } from '../core/base/error'
+import { invariant, show } from '../core/base/error'
 import { fromBase64Url, toBase64Url } from '../core/codec/base64url'
 import type { Hello } from './connections/hello'
 import type { Admission } from './connections/link-events'
@@ -27,6 +27,20 @@ export interface TokenOptions {
   readonly expiresIn: Duration
   /** Custom claims from which to derive permissions, such as `{ role: 'editor' }`. */
   readonly claims?: Readonly<Record<string, unknown>>
+  /** The servers that may accept the token, as the claim `aud`. Pass `audience` to `checkToken` too. */
+  readonly audience?: string | readonly string[] | undefined
+  /** The name of your backend, as the claim `iss`. */
+  readonly issuer?: string | undefined
+}
+
+/** Options of `checkToken`, such as `{ audience: 'notes', issuer: 'https://app.example' }`. */
+export interface CheckTokenOptions<Answer extends Admission = Admission> {
+  /** The names of this server. The claim `aud` must have one. Default: tokens with `aud` are refused, unless `admit` reads it. */
+  readonly audience?: string | readonly string[] | undefined
+  /** The accepted values of the claim `iss`. Default: any, or none. */
+  readonly issuer?: string | readonly string[] | undefined
+  /** Maps the claims of a valid token to the result, such as permissions. Default: full access. */
+  readonly admit?: ((claims: TokenClaims) => Answer | Promise<Answer>) | undefined
 }
 
 /** As long as the hash, which RFC 7518 demands. */
@@ -54,17 +68,19 @@ const aheadS = 5
  */
 export async function issueToken(
   secret: string | Uint8Array,
-  { name, expiresIn, claims = {} }: TokenOptions,
+  { name, expiresIn, claims = {}, audience, issuer }: TokenOptions,
   nowMs: number = Date.now(),
 ): Promise<string> {
   checkNames([name])
   invariant(!name.includes('~'), 'replica-id', () => {
     return 'Token: a name cannot contain "~", which the store adds to the names of additional tabs.'
   })
+  checkClaimOptions({ audience, issuer })
+  invariant(!Array.isArray(issuer), 'argument', () => 'Token: a token has one issuer. Pass a string.')
   const times = { iat: Math.floor(nowMs / 1000), exp: Math.ceil((nowMs + duration(expiresIn)) / 1000) }
   const content = [
     { alg: 'HS256', typ: 'JWT' },
-    { ...claims, sub: name, ...times },
+    { ...claims, ...(audience && { aud: audience }), ...(issuer && { iss: issuer }), sub: name, ...times },
   ]
     .map(part => toBase64Url(bytesOf(JSON.stringify(part))))
     .join('.')
@@ -81,8 +97,9 @@ export async function issueToken(
  *
  * The replica name must match the token. Additional tabs, with names like `ann:phone~x3f9`, match too.
  *
- * @param admit Maps the claims of a valid token to the result, such as permissions. Default: full access.
- * @throws InvariantError `argument` if the secret is shorter than 32 bytes.
+ * @param admit The options, or just their `admit`: a function that maps the claims of a valid token to the result.
+ * @param options The options, if `admit` is a function. A number is the current time in milliseconds, for tests.
+ * @throws InvariantError `argument` if the secret is shorter than 32 bytes, or an option is invalid.
  *
  * @example
  * ```ts
@@ -99,19 +116,61 @@ export async function issueToken(
 export async function checkToken<Answer extends Admission = Admission>(
   secret: string | Uint8Array,
   { name, credentials }: Pick<Hello, 'name' | 'credentials'>,
-  admit: (claims: TokenClaims) => Answer | Promise<Answer> = () => true as Answer,
-  nowMs: number = Date.now(),
+  admit?: CheckTokenOptions<Answer>['admit'] | CheckTokenOptions<Answer>,
+  options: number | Omit<CheckTokenOptions, 'admit'> = {},
 ): Promise<Answer | string> {
+  const given: CheckTokenOptions<Answer> = {
+    ...(typeof admit === 'function' ? { admit } : admit),
+    ...(typeof options === 'object' && options),
+  }
+  const { admit: answerTo = () => true as Answer, ...expected } = given
+  checkClaimOptions(expected)
+  const { audience, issuer } = expected
+  const nowS = (typeof options === 'number' ? options : Date.now()) / 1000
   const claims = await signedClaims(await keyOf(secret), credentials)
   if (typeof claims === 'string') return claims
-  const { sub, exp, nbf = 0, iat = 0 } = claims
-  const nowS = nowMs / 1000
+  const { sub, exp, aud, iss, nbf = 0, iat = 0 } = claims
   if (!isTime(exp)) return 'the token has no expiry time (exp)'
   if (exp <= nowS) return 'the token has expired'
   if (!isTime(nbf) || !isTime(iat) || Math.max(nbf, iat) > nowS + aheadS) return 'the token is not valid yet'
   if (typeof sub !== 'string' || sub === '' || sub.includes('~')) return 'the token has no replica name (sub)'
   if (!isNameOf(name, sub)) return 'the token is for another replica name'
-  return admit({ ...claims, sub, exp })
+  if (issuer !== undefined && !isAmong(iss, issuer)) return 'the token is not from an accepted issuer (iss)'
+  if (audience !== undefined && ![aud].flat().some(each => isAmong(each, audience)))
+    return 'the token is not for this audience (aud)'
+  if (audience !== undefined || aud === undefined) return answerTo({ ...claims, sub, exp })
+  // RFC 7519, 4.1.3: a server that `aud` does not name must refuse the token. A callback that reads it decides about that.
+  let isRead = false
+  const answer = await answerTo({
+    ...claims,
+    sub,
+    exp,
+    get aud() {
+      isRead = true
+      return aud
+    },
+  })
+  return isRead ? answer : 'the token has an audience (aud): pass the option audience to checkToken'
+}
+
+const isAmong = (claim: unknown, accepted: string | readonly string[]): boolean =>
+  [accepted].flat().includes(claim as string)
+
+/** A misspelled or empty option would silently skip a check. */
+function checkClaimOptions(options: Pick<CheckTokenOptions, 'audience' | 'issuer'>): void {
+  for (const [key, value] of Object.entries(options)) {
+    invariant(key === 'audience' || key === 'issuer', 'argument', () => {
+      return `Token: there is no option ${show(key)}. The options are audience, issuer and admit.`
+    })
+    const names = [value].flat()
+    invariant(
+      value === undefined || (names.length > 0 && names.every(name => typeof name === 'string' && name !== '')),
+      'argument',
+      () => {
+        return `Token: ${key} must be a string or an array of strings, and not empty. Got ${show(value)}.`
+      },
+    )
+  }
 }
 
 /** What a token says, if it is signed with the key; otherwise what is wrong with it. */

@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto'
 import { addWinsSet, eventual } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { checkToken, issueToken, open } from 'meldkit/store'
+import { type CheckTokenOptions, checkToken, issueToken, open, type TokenClaims } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { until } from '../transport/support'
@@ -147,3 +147,52 @@ test('a store connects with a token that it renews, from a second tab, too, and 
   expect(isConnected('bob')).toBe(false)
   for (const store of [first, second, thief, server]) await store.close()
 })
+
+const otherAudience = 'the token is not for this audience (aud)'
+const otherIssuer = 'the token is not from an accepted issuer (iss)'
+const unchecked = 'the token has an audience (aud): pass the option audience to checkToken'
+const helloWith = (claims: object) => ({ name: 'ann', credentials: tokenOf({ ...good, ...claims }) })
+
+test.each<[object, CheckTokenOptions, true | string]>([
+  [{ aud: 'notes' }, { audience: 'notes' }, true],
+  [{ aud: ['mail', 'notes'] }, { audience: 'notes' }, true],
+  [{ aud: 'notes' }, { audience: ['mail', 'notes'] }, true],
+  ...['note', 'Notes', 'notes mail', ['mail'], [], [['notes']], null, 7, undefined].map(
+    (aud): [object, CheckTokenOptions, string] => [{ aud }, { audience: 'notes' }, otherAudience],
+  ),
+  ...['notes', ['notes'], [], '', null].map((aud): [object, CheckTokenOptions, string] => [{ aud }, {}, unchecked]),
+  [{ iss: 'app' }, {}, true],
+  [{ iss: 'app' }, { issuer: ['old', 'app'] }, true],
+  ...['ap', ['app'], null, undefined].map((iss): [object, CheckTokenOptions, string] => [
+    { iss },
+    { issuer: 'app' },
+    otherIssuer,
+  ]),
+])('the claims %j with the options %j: %s', async (claims, options, expected) => {
+  expect(await checkToken(secret, helloWith(claims), options, nowMs)).toBe(expected)
+})
+
+test('a callback that reads aud decides about it, also after an await', async () => {
+  const admit = async (claims: TokenClaims) => (await claims.sub) === 'ann' && claims.aud === 'notes'
+  expect(await checkToken(secret, helloWith({ aud: 'notes' }), admit, nowMs)).toBe(true)
+  expect(await checkToken(secret, helloWith({ aud: 'mail' }), admit, nowMs)).toBe(false)
+  expect(await checkToken(secret, helloWith({ aud: 'mail' }), ({ sub }) => ({ user: sub }), nowMs)).toBe(unchecked)
+})
+
+test('an issued audience and issuer are checked before the callback, wherever the options stand', async () => {
+  const credentials = await issueToken(secret, { name: 'ann', expiresIn: '1m', audience: ['notes'], issuer: 'app' })
+  const hello = { name: 'ann', credentials }
+  const admit = ({ sub }: TokenClaims) => ({ user: sub })
+  const options = { audience: 'notes', issuer: 'app' }
+  expect(await checkToken(secret, hello, admit, options)).toEqual({ user: 'ann' })
+  expect(await checkToken(secret, hello, { ...options, admit })).toEqual({ user: 'ann' })
+  expect(await checkToken(secret, hello, undefined, options)).toBe(true)
+  expect(await checkToken(secret, hello, () => expect.unreachable(), { audience: 'mail' })).toBe(otherAudience)
+})
+
+test.each([{ audience: '' }, { audience: [] }, { issuer: [7] }, { issuer: null }, { aud: 'notes' }])(
+  'the options %j throw',
+  async options => {
+    await expect(checkToken(secret, helloWith({}), options as never, nowMs)).rejects.toMatchObject({ code: 'argument' })
+  },
+)
