@@ -146,6 +146,17 @@ check(
   },
 )
 
+check('a caret that moves to another field leaves the first one', 'tea', async ({ a, b, settle }) => {
+  const { updates } = modelEditor(b.note, { carets: b.carets })
+  const shown = []
+  for (const field of [a.note, a.page]) {
+    modelEditor(field, { carets: a.carets }).select({ anchor: 0, head: 0 }, true)
+    await settle()
+    shown.push(updates.at(-1)?.carets.length)
+  }
+  expect(shown).toEqual([1, 0])
+})
+
 check('bad input names its cause and changes nothing', 'tea', async ({ a }) => {
   expect(() => modelEditor(a.carets as never)).toThrow('eventual or causal field')
   expect(() => modelEditor(a.rows)).toThrow('rows: an editor needs a text, got orMap')

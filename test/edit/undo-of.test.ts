@@ -56,6 +56,21 @@ test(
 )
 
 test(
+  'typing right after an undo starts a new step',
+  inWorld(async ({ open, pass }) => {
+    const shop = await open()
+    const history = undoOf(shop, ['notes'])
+    append(shop, 'a')
+    await pass(1000)
+    append(shop, 'b')
+    history.undo()
+    append(shop, 'c')
+    history.undo()
+    expect(shop.notes.value).toBe('a')
+  }),
+)
+
+test(
   'steps without visible effect are skipped in both directions',
   inWorld(async ({ open }) => {
     const shop = await open({}, { ...Shop, rows: eventual(lwwMap<number[]>()) })

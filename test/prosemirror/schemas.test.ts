@@ -4,6 +4,7 @@ import { joinBackward, splitBlock } from 'prosemirror-commands'
 import { Schema } from 'prosemirror-model'
 import { TextSelection } from 'prosemirror-state'
 import { expect, test } from 'vitest'
+import { squared } from '../../src/edit/blocks-tables'
 import { kit, listSchema } from './editors'
 import { client, startOf, tick } from './support'
 
@@ -55,6 +56,15 @@ test('a poorer schema reports what it cannot show, and its edits keep that', asy
   expect(`${editor.state.doc}`).toBe(
     'doc(heading(bold("aXb"), hardBreak, "cd"), horizontalRule, table(tableRow(tableCell(paragraph("e"), paragraph("f")), tableCell(paragraph("g")))), paragraph)',
   )
+})
+
+test('a rowspan ends with its table', () => {
+  const row = (rowspan: number) => ({
+    type: 'tableRow',
+    children: [{ type: 'tableCell', attrs: { rowspan }, children: [] }],
+  })
+  const rows = squared([row(1), row(3), row(2)])
+  expect(rows.map(({ children }) => children?.[0]?.attrs?.rowspan)).toEqual([undefined, 2, undefined])
 })
 
 test('changing an attribute keeps the unknown ones', async () => {

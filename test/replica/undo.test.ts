@@ -325,8 +325,10 @@ describe('a history', () => {
 
   test('keeps a hundred groups, or as many as it is told', () => {
     let alice = { ...user(Likes, 'alice'), history: undoHistory(Likes, { groupsMax: 2 }) }
-    for (let i = 0; i < 5; i++) alice = does(Likes, alice, likes => likes.increment())
+    for (const amount of [1, 10, 100]) alice = does(Likes, alice, likes => likes.increment(amount))
     expect(alice.history.undos).toHaveLength(2)
+    // The oldest group is dropped, so an undo reverts the newest.
+    expect(view(Likes, undo(Likes, alice.replica, alice.history).replica)).toBe(11)
     expect(typing(Array.from({ length: 120 }, () => undefined)).undos).toHaveLength(100)
     for (const groupsMax of [0, 1.5, Number.NaN, '3' as never])
       expect(() => undoHistory(Likes, { groupsMax })).toThrow(/an integer of at least 1/)

@@ -43,6 +43,7 @@ const [name, chat, rows] = ['name', 'chat', 'rows'] as [never, never, never]
 // The message, the schema, and the schema that follows the instruction.
 const cases: [string, unknown, unknown?][] = [
   ['no field "nome". It has name, chat', after({ a: renamed('nome') }, {}), after({ a: renamed('name') })],
+  ['no field "name". It has chat', after({ name: removed() }, { a: renamed('name') })],
   ['expected steps by field name', after(null)],
   ['expected a step', after({ a: eventual(text()) })],
   ['needs a guarantee', after({ a: added(text()) })],

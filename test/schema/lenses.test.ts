@@ -11,6 +11,7 @@ import {
   list,
   lwwMap,
   lwwRegister,
+  openStruct,
   orMap,
   pnCounter,
   presence,
@@ -113,4 +114,11 @@ test('nested mutators of a new type write through, and presence is mapped per wr
     ],
     4,
   ])
+})
+
+test('an evolved openStruct reads the data of the previous version', () => {
+  const First = openStruct({ likes: pnCounter() })
+  const Second = evolve(First, { views: added(pnCounter()) })
+  const [liked] = change(First, replica(First, 'ann'), ({ likes }) => likes.increment())
+  expect(view(Second, as(First, liked, Second))).toEqual({ likes: 1, views: 0 })
 })

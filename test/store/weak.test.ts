@@ -107,6 +107,16 @@ describe('one store', () => {
     expect(room.slide.value).toBe(2)
   })
 
+  test('shows nothing that has expired while its timer is late', async () => {
+    const { clock } = ownTime()
+    let sleptMs = 0
+    const room = await enter('ann', { clock: { ...clock, monotonicMs: () => sleptMs } })
+    room.alarm.change(edit => edit.set('fire'))
+    expect(room.alarm.value).toBe('fire')
+    sleptMs = 30_000
+    expect(room.alarm.value).toBe('none')
+  })
+
   test('writes nothing to disk', async () => {
     const storage = memoryStorage()
     const room = await enter('ann', { storage })
