@@ -30,8 +30,8 @@ const server = await rooms(schema, {
   exists: room => names.includes(room),
   storage: room => levelStorage(db.sublevel(room)),
   async authorize(request) {
-    // Guests read everything and change nothing.
-    if (request.credentials === '' && !request.name.includes(':')) return {}
+    // Guests change nothing, and do not receive deleted text.
+    if (request.credentials === '' && !request.name.includes(':')) return { history: false }
     const granted = await checkToken(secret, request, ({ user, exp }) => {
       return { user, until: exp * 1000, write: true, strong: true }
     })

@@ -3,6 +3,8 @@
  *
  * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these". Lists also
  * name the declared fields that their rules cover, for error messages.
+ *
+ * The history of a class counts as one more field, which no rule covers. So a store without it follows the protocol of `read` lists.
  */
 
 import { memoByIdentity } from '../core/base/memo'
@@ -19,6 +21,12 @@ type RuleScope = DataClass | 'read'
 
 const ruleMark = '\u0001'
 
+const historyMark = '\u0002'
+
+/** Returns the name that stands for the deleted content of a class. */
+export const historyOf = (of: DataClass): string => historyMark + of
+export const isHistory = (name: string): boolean => name[0] === historyMark
+
 export const noFields: FieldSet = /* @__PURE__ */ fieldSet([])
 
 export function fieldSet(names: Iterable<string>, isInverse = false): FieldSet {
@@ -26,7 +34,7 @@ export function fieldSet(names: Iterable<string>, isInverse = false): FieldSet {
 }
 
 export function hasField({ names, isInverse }: FieldSet, name: string): boolean {
-  return names.has(name) !== isInverse
+  return names.has(name) !== (isInverse && !isHistory(name))
 }
 
 export function isEmpty({ names, isInverse }: FieldSet): boolean {
@@ -35,7 +43,9 @@ export function isEmpty({ names, isInverse }: FieldSet): boolean {
 
 function combine(a: FieldSet, b: FieldSet, holds: (inA: boolean, inB: boolean) => boolean): FieldSet {
   const isInverse = holds(a.isInverse, b.isInverse)
-  const names = [...a.names, ...b.names].filter(name => holds(hasField(a, name), hasField(b, name)) !== isInverse)
+  const names = [...a.names, ...b.names].filter(
+    name => holds(hasField(a, name), hasField(b, name)) !== (isInverse && !isHistory(name)),
+  )
   return fieldSet(names, isInverse)
 }
 

@@ -76,6 +76,11 @@ export function deltaOf<T extends AnyCrdt>(version: Delta<T>): Delta<T> {
   return makeDelta<T>(names, seen, ahead, chains, stamp, state as State<T>)
 }
 
+/** Returns a version without the deleted content of its texts and lists. */
+export function withoutHistory<T extends AnyCrdt>(type: T, version: Delta<T>): Delta<T> {
+  return deltaOf({ ...version, state: (type.withoutHistory?.(version.state) ?? version.state) as State<T> })
+}
+
 /** The log after a delta that led to `state`: types that remember their whole past themselves need none. */
 export function logAfter<T extends AnyCrdt>(
   type: T,

@@ -11,7 +11,7 @@ import { origin, usable } from './copies'
 import { diff as diffOriginals } from './diff'
 import { encode as encodeOriginal } from './encode'
 import { merge as mergeOriginals } from './merge'
-import { type Delta, makeDelta, type Replica, replica as replicaFromOriginal, replicaOf } from './replica'
+import { type Delta, type Replica, replica as replicaFromOriginal, replicaOf, withoutHistory } from './replica'
 import { why as explainOriginal } from './why'
 
 /**
@@ -186,12 +186,6 @@ export interface EncodeOptions {
    * `at` and exact deltas need this history. A replica that merges bytes without it also loses its earlier history.
    */
   readonly history?: boolean
-}
-
-function withoutHistory<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
-  const { names, seen, ahead, chains, stamp, state } = delta
-  if (type.withoutHistory === undefined) return delta
-  return makeDelta<T>(names, seen, ahead, chains, stamp, type.withoutHistory(state) as State<T>)
 }
 
 /**

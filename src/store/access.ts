@@ -4,7 +4,8 @@
  * `rules.ts` enforces them. `rights.ts` has the permissions of this store at others.
  */
 import type { ChangeFilter } from '../node/change-filter'
-import { isHidden, ruleOf } from '../node/field-set'
+import { historyOf, isHidden, ruleOf } from '../node/field-set'
+import { classes } from '../node/node-message'
 import type { Permissions } from './connections/grant'
 import type { Gate } from './connections/link'
 import type { LinkedPeer } from './connections/link-events'
@@ -28,7 +29,8 @@ export function hiddenOf(
   { fields }: Plan,
 ): readonly string[] {
   const rules = [given?.read, received?.read].flatMap(read => (Array.isArray(read) ? [ruleOf('read', read)] : []))
-  return [...rules, ...fields.flatMap(({ name }) => (isHidden(rules, name) ? [name] : []))]
+  const history = given?.history === false || received?.history === false ? classes.map(historyOf) : []
+  return [...rules, ...history, ...fields.flatMap(({ name }) => (isHidden(rules, name) ? [name] : []))]
 }
 
 /** Returns true if a peer decides what this store may do. A client never does, and an equal only if it has rules. */

@@ -15,7 +15,7 @@ import { isInitialWriter } from '../core/clock/initial-writer'
 import { countReplicas } from '../core/clock/replica-map'
 import { DecodeError } from '../core/codec/decode-error'
 import { readContext, writeContext } from '../core/codec/replica-map'
-import { covers, parseList } from '../node/field-set'
+import { covers, isHistory, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
 import { classes } from '../node/node-message'
 import { heldLimits } from '../node/node-state'
@@ -32,7 +32,7 @@ import { checked, opened } from '../node/wire/blobs'
 import { joinChains } from '../replica/chain'
 import { decode, encode } from '../replica/encode'
 import { merge } from '../replica/merge'
-import type { Delta } from '../replica/replica'
+import { type Delta, withoutHistory } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import type { StoreContext } from './context'
@@ -46,11 +46,17 @@ const lengthsAt = 3
 /** The bytes of all data of a store. Equal content gives equal bytes. */
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
   const state = context.state()
-  const { lacks } = state.partial
+  const lacks = state.partial.lacks.filter(name => !isHistory(name))
+  const isStripped = options?.history === false
   const formOf = (type: AnyCrdt): AnyCrdt =>
     options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
-  const parts = classes.map(of => ({ of, ...exportedOf(state, context.plan[of], of, options?.fieldNames === false) }))
-  const versions = parts.map(({ of, version }) => encode(formOf(context.plan[of]), version))
+  const parts = classes.map(of => ({
+    of,
+    ...exportedOf(state, context.plan[of], of, isStripped || options?.fieldNames === false),
+  }))
+  const versions = parts.map(({ of, version }) =>
+    encode(formOf(context.plan[of]), isStripped ? withoutHistory(context.plan[of], version) : version),
+  )
   const data = lacks.length === 0 ? joined(1, versions) : joined(2, [...versions, encodeLacks(lacks)])
   if (!parts.some(({ voids, entries }) => hasDots(voids) || entries.length > 0)) return data
   const outbox = checked(outboxMark, to => {

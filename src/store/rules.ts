@@ -250,7 +250,7 @@ export function checkedRefusal(given: Refusal): Refusal {
   return { refuse, retry }
 }
 
-const known = ['read', 'write', 'strong', 'members', 'forward', 'user']
+const known = ['read', 'history', 'write', 'strong', 'members', 'forward', 'user']
 /** A user travels in the handshake, and in a header between the processes of a cluster. */
 const userBytesMax = 4096
 
@@ -271,11 +271,11 @@ export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     })
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
-  const { read, write, strong, members, forward, user } = given as Permissions
+  const { read, history, write, strong, members, forward, user } = given as Permissions
   checkFields('read', read, [...local, ...agreed])
   checkFields('write', write, local)
   checkFields('strong', strong, agreed)
-  for (const [key, flag] of Object.entries({ members, forward }))
+  for (const [key, flag] of Object.entries({ history, members, forward }))
     invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
       return `Permissions: ${key} must be true or false, got ${show(flag)}.`
     })

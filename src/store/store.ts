@@ -357,4 +357,10 @@ export interface ExportOptions {
    * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
    */
   readonly fieldNames?: boolean
+  /**
+   * False to omit deleted text and list items. Pending changes are then merged into the data. Default: true.
+   *
+   * @see docs/security.md#deleted-text
+   */
+  readonly history?: boolean
 }

@@ -145,7 +145,7 @@ export function carryingParts(parts: ProductParts): ProductParts {
       at: (state, seen, isExact) => partsFor(state).at?.(state, seen, isExact) as ProductState,
       remembersAll: state => state.length === length && parts.remembersAll?.(state) === true,
     }),
-    ...(parts.withoutHistory && { withoutHistory: state => partsFor(state).withoutHistory?.(state) as ProductState }),
+    withoutHistory: state => partsFor(state).withoutHistory?.(state) ?? state,
   }
 }
 
@@ -191,9 +191,12 @@ const extendedParts = /* @__PURE__ */ memoByIdentity((parts: ProductParts): Prod
       at: (state, seen, isExact) =>
         complete(at(own(state), seen, isExact), state, bottom, (field, part) => past(field, part, seen, isExact)),
     }),
-    ...(withoutHistory && {
-      withoutHistory: state =>
-        complete(withoutHistory(own(state)), state, bottom, ({ type }, part) => type.withoutHistory?.(part) ?? part),
-    }),
+    withoutHistory: state =>
+      complete(
+        withoutHistory?.(own(state)) ?? own(state),
+        state,
+        bottom,
+        ({ type }, part) => type.withoutHistory?.(part) ?? part,
+      ),
   }
 })

@@ -15,7 +15,7 @@ import type { NodeState } from '../../node/node-state'
 import { layoutOfAll, parseDescription } from '../../node/schema/description'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
-import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import { type Delta, emptyDelta, emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
 import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
 import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
@@ -168,5 +168,5 @@ export function withChange(
   const value = view(type, found) as never
   const before = replicaOf(replicaId('strong'), { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
   const [after] = change(type, before, edit => recipe(edit as never, value))
-  return after === before ? data : withDatum(field, data, encode(type, after))
+  return after === before ? data : withDatum(field, data, encode(type, withoutHistory(type, after)))
 }

@@ -3,7 +3,7 @@
  */
 
 import { contextsDisjoint } from '../../core/clock/causal-context'
-import { isEmpty } from '../field-set'
+import { isEmpty, noFields, sameFields } from '../field-set'
 import { votersOf } from '../members'
 import type { NodeEffect } from '../node-event'
 import type { ClassMessage, DataClass } from '../node-message'
@@ -29,9 +29,13 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   // Loaded now, because a page that is closing must send at once.
   settings.sync.sending()
   if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
-    if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields')
+    if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields, or their history')
     else if (isMember(context, name))
-      context.effects.push({ kind: 'disconnect', peer: name, reason: 'A member must be allowed to read all fields.' })
+      context.effects.push({
+        kind: 'disconnect',
+        peer: name,
+        reason: 'A member must be allowed to read all fields and their history.',
+      })
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().compareWith(context, settings, name)
   else {
     setContact(context, name, { isDirect: true })
@@ -47,7 +51,8 @@ const isMember = ({ members }: StepContext, name: string): boolean => votersOf(m
  */
 export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
   const names = [...context.outbox.contacts].flatMap(([name, { isSink, isDirect }]) =>
-    (isSink || isDirect) && !copyFor(context, of, name) && !isEmpty(hiddenFrom(context, settings[of], name))
+    (isSink || isDirect) &&
+    !sameFields(copyFor(context, of, name)?.hidden ?? noFields, hiddenFrom(context, settings[of], name))
       ? name
       : [],
   )

@@ -23,7 +23,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
-import { type FieldSet, hasField, noFields, sameFields, unite } from '../field-set'
+import { type FieldSet, fieldSet, hasField, historyOf, minus, noFields, sameFields, unite } from '../field-set'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
@@ -87,10 +87,12 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  const lacks = unite(repair.lacks, lacksFor(context, settings[of], from))
+  // A repair without history still has all that its changes show.
+  const history = fieldSet([historyOf(of)])
+  const lacks = minus(unite(repair.lacks, lacksFor(context, settings[of], from)), history)
   // A client of an earlier release could not change the fields that it lacked.
   const own = mapReplicas(repair.unverified, (runs, id) => (ownerOf(id) === ownerOf(from) ? runs : undefined))
-  const offer = { delta, ledger, lacks, ...(sameFields(lacks, repair.lacks) && { complete: own }) }
+  const offer = { delta, ledger, lacks, ...(sameFields(lacks, minus(repair.lacks, history)) && { complete: own }) }
   const gains = gainsOf(type, held, offer)
   const refuseAll = (next: Confirmed, reason: string): readonly [Confirmed, Reason[]] => [
     hasTooManyWriters(judging, held, next) ? held : next,

@@ -6,7 +6,7 @@ import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { arrangeAll, meet, termsOf } from './arrange'
 import { endFollower } from './change-role'
-import { hideUnknown } from './direct-peers'
+import { hideUnknown, startOver } from './direct-peers'
 import { tendNeighbors } from './neighbors'
 import { receiveAsNeighbor, route } from './receive-served'
 import { reportSaved, watchSaved } from './saved-reports'
@@ -25,7 +25,9 @@ function timerOut(context: StepContext, settings: OutboxSettings, name: TimerNam
 
 function followUp(context: StepContext, settings: OutboxSettings): boolean {
   const gained = context.gained.shift()
-  if (gained?.delta) settings.peers().growCopies(context, settings[gained.of], gained.delta)
+  if (gained?.delta)
+    for (const name of settings.peers().growCopies(context, settings[gained.of], gained.delta))
+      startOver(context, settings, name)
   else if (gained) hideUnknown(context, settings, gained.of)
   return gained !== undefined || advances(context, settings, 'eventual') || advances(context, settings, 'causal')
 }

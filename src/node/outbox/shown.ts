@@ -14,9 +14,11 @@ import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { hasField, historyOf } from '../field-set'
 import type { StepContext } from '../part'
 import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
+import { lacksOf } from '../replicated/partial-state'
 import { confirmedOf, followerOf, markDirty, setClass, setFollower } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
@@ -75,8 +77,10 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
     return
   }
   const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
+  // Without history, an own change comes back with the facts that this store lacked to apply it.
+  const mayDiffer = !isExact || hasField(lacksOf(context, settings), historyOf(of))
   const next =
-    decides && !isExact ? undefined : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
+    decides && mayDiffer ? undefined : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
   const isDrained = decides && !hasDots(pendingDots(context, settings))
   // Different stamps mean that the authority has lowered those of a change that another tab submitted.
   if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)

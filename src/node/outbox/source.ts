@@ -12,7 +12,18 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { emptyReplicaMap } from '../../core/clock/replica-map'
-import { covers, type FieldSet, isEmpty, minus, noFields, sameFields, unite } from '../field-set'
+import {
+  covers,
+  type FieldSet,
+  fieldSet,
+  hasField,
+  historyOf,
+  isEmpty,
+  minus,
+  noFields,
+  sameFields,
+  unite,
+} from '../field-set'
 import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -115,11 +126,14 @@ export function lacksFor(context: StepContext, settings: ClassSettings, name: st
   return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
 }
 
-/** Returns the fields that this store has, and a peer may not read. */
+/** Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw being deleted. */
 export function hiddenFrom(context: StepContext, settings: ClassSettings, name: string): FieldSet {
   return hiddenFor(context, name).length === 0
     ? noFields
-    : minus(lacksFor(context, settings, name), lacksOf(context, settings))
+    : unite(
+        minus(lacksFor(context, settings, name), lacksOf(context, settings)),
+        fieldSet(hiddenFor(context, name).filter(field => field === historyOf(settings.of))),
+      )
 }
 
 /** Returns undefined if the two cannot sync, and the follower keeps its data. */
@@ -146,7 +160,18 @@ function verdictOn(
   const fitsLedger =
     !isMutual ||
     (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !waitsForMissing(context[of].sync.replica, theirs.ledger))
-  if (fits && fitsLedger && !hasNews && (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))) {
+  const isStale =
+    canReset &&
+    hasField(lacks, historyOf(of)) &&
+    hasDots(theirs.seen) &&
+    settings.peers().needsReset(context[of].sync.replica, theirs.seen)
+  if (
+    fits &&
+    fitsLedger &&
+    !hasNews &&
+    !isStale &&
+    (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))
+  ) {
     const { voids } = publishedLedger(context, of)
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
     const shown = withoutHidden({ ...ledger, voids }, lacks)

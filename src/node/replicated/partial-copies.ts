@@ -1,26 +1,29 @@
 /**
- * Sends confirmed state to peers with a `read` list. Each list has a copy without the hidden fields, with a sync machine of its own.
+ * Sends confirmed state to peers with a `read` list or without history. Peers that lack the same share a copy, with a sync machine of its own.
  *
  * A copy only sends. The changes of its peers arrive whole, as entries.
  */
 
+import { contextLeq, joinContexts } from '../../core/clock/causal-context'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { emptyDeltaLog, logDelta, loggedDeltas, makeDelta, replicaOf } from '../../replica/replica'
+import { emptyDeltaLog, logDelta, loggedDeltas, makeDelta, replicaOf, withoutHistory } from '../../replica/replica'
 import { carriedIn, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import { declaredField, openStruct } from '../../types/struct'
 import type { FieldSet } from '../field-set'
-import { hasField, sameFields } from '../field-set'
+import { hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
 import type { SyncEvent, SyncView } from '../sync/sync'
+import { withoutPast } from '../sync/without-past'
 import type { Told } from './class-data'
 import { carryOut } from './class-data'
 import type { ClassSettings } from './class-settings'
 import { reportRejection } from './judge'
 import type { PartialCopy } from './partial-state'
 import { partialWith } from './partial-state'
+import { hasRevivals, needsReset, visibleNews } from './visible-news'
 
 /** Connects a peer to the copy without some fields. */
 export function joinCopy(
@@ -32,7 +35,18 @@ export function joinCopy(
   const { copies } = context.partial
   const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
   const copy = known ?? newCopy(context, settings, hidden)
-  tellCopy(context, { ...copy, peers: new Set(copy.peers).add(told.peer) }, told)
+  const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
+  tellCopy(context, { ...joined, peers: new Set(copy.peers).add(told.peer) }, told)
+}
+
+const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))
+
+/** Returns a copy without the text that its peers have seen and that is deleted by now. */
+function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
+  // Otherwise peers that wait for a batch would need a snapshot.
+  tellCopy(context, copy, { kind: 'timer', timer: 'batch' })
+  const { sync } = context.partial.copies.get(copy.number) as PartialCopy
+  return { ...copy, sync: withoutPast(copy.type, sync) }
 }
 
 function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSettings, hidden: FieldSet): PartialCopy {
@@ -42,18 +56,32 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
   )
   const { sync, disk } = context[of]
   const part = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => partOf(whole, { type, hidden }, version)
-  const log = [...loggedDeltas(sync.replica.log)].reduceRight(
+  const isStripped = lacksHistory({ of, hidden })
+  const log = [...(isStripped ? [] : loggedDeltas(sync.replica.log))].reduceRight(
     (all, delta) => logDelta(all, part(delta)),
     emptyDeltaLog<Delta<AnyCrdt>>(),
   )
-  const replica = replicaOf(sync.replica.id, part(sync.replica), log)
-  const machine = machineOf(type, () => 'A store with a read list cannot send confirmed state.')
+  const replica = replicaOf(
+    sync.replica.id,
+    isStripped ? withoutHistory(type, part(sync.replica)) : part(sync.replica),
+    log,
+  )
+  const machine = machineOf(type, () => 'A store with a read list or without history cannot send confirmed state.')
   // Members read all fields, so they sync with the main machine.
   const start = { kind: 'start', replica, members: [], epoch: context.members.epoch, saved: disk.saved } as const
   const number = context.partial.count + 1
   context.partial = partialWith(context.partial, { count: number })
   const { state } = machine.step(machine.initial, { ...start, ...context.moment })
-  return { number, of, hidden, type, machine, sync: state, peers: new Set() }
+  return {
+    number,
+    of,
+    hidden,
+    hasRevivals: isStripped && hasRevivals(replica),
+    type,
+    machine,
+    sync: state,
+    peers: new Set(),
+  }
 }
 
 function partOf(
@@ -81,12 +109,28 @@ export function tellCopy(context: StepContext, copy: PartialCopy, told: Told): v
     else if (effect.kind !== 'joined') carryOut(context, of, number, effect)
 }
 
-/** Adds what confirmed state has gained to its copies. */
-export function growCopies(context: StepContext, { of, type }: ClassSettings, gained: Delta<AnyCrdt>): void {
+/** Adds what confirmed state has gained to its copies. Returns the peers that got nothing, because they must reset. */
+export function growCopies(
+  context: StepContext,
+  { of, type }: ClassSettings,
+  gained: Delta<AnyCrdt>,
+): readonly string[] {
+  const stale: string[] = []
   for (const copy of context.partial.copies.values()) {
     if (copy.of !== of) continue
-    const delta = partOf(type, copy, gained)
-    const replica = merge(copy.type, copy.sync.replica, delta)
-    if (replica !== copy.sync.replica) tellCopy(context, copy, { kind: 'made', replica, delta })
+    const { replica: before } = copy.sync
+    if (contextLeq(gained.seen, before.seen)) continue
+    const part = partOf(type, copy, gained)
+    const whole = (): Delta<AnyCrdt> => partOf(type, copy, context[of].sync.replica)
+    const delta = lacksHistory(copy) ? visibleNews(copy, part, whole) : part
+    // Confirmed state may have gained more in this step, which `whole` includes.
+    const isLatest = contextLeq(delta.seen, joinContexts(before.seen, part.seen))
+    const revives = lacksHistory(copy) && hasRevivals(delta)
+    if (revives && needsReset(whole(), before.seen, isLatest ? part : undefined)) stale.push(...copy.peers)
+    else {
+      const next = revives ? { ...copy, hasRevivals: true } : copy
+      tellCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta })
+    }
   }
+  return stale
 }

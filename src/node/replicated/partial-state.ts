@@ -4,7 +4,7 @@
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
-import { type FieldSet, fieldSet, hasField, isHidden, noFields, parseList, unite } from '../field-set'
+import { type FieldSet, fieldSet, hasField, historyOf, isHidden, noFields, parseList, unite } from '../field-set'
 import { membersKey } from '../members'
 import type { DataClass } from '../node-message'
 import type { OutboxState } from '../outbox/state'
@@ -25,11 +25,13 @@ export interface PartialState {
   readonly withUnknown: readonly DataClass[]
 }
 
-/** A class without some fields, and the machine that sends it to all peers with that `read` list. */
+/** A class without some fields or without history, and the machine that sends it to all peers with those permissions. */
 export interface PartialCopy {
   readonly number: number
   readonly of: DataClass
   readonly hidden: FieldSet
+  /** True if it is a copy without history, in which a deletion was undone. */
+  readonly hasRevivals: boolean
   readonly type: AnyCrdt
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machine: SyncMachine<AnyCrdt, any>
@@ -87,7 +89,7 @@ interface OfClass {
 export function fieldsOf(node: Pick<OfNode, 'partial'>, { of, type }: OfClass, list: readonly string[]): FieldSet {
   if (list.length === 0) return noFields
   const { names, read, [of]: rule = noFields } = parseList(list)
-  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name))))
+  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name) || name === historyOf(of))))
   if (read === undefined) return fields
   const { withUnknown, lacks } = node.partial
   const counts =

@@ -14,6 +14,7 @@ import { judge, reportRejection } from './judge'
 import type { offerAgain } from './offer'
 import { growCopies, joinCopy, tellCopy } from './partial-copies'
 import type { ReplicatedSettings } from './settings'
+import { needsReset } from './visible-news'
 
 export const peers = {
   compactClass,
@@ -23,6 +24,7 @@ export const peers = {
   joinCopy,
   tellCopy,
   growCopies,
+  needsReset,
 } as const
 
 /** Opens the storages of release 0ea9a66 that have retired writers. */

@@ -56,7 +56,7 @@ function tell(link: Link): void {
   const { given, knowsPermissions, level } = link
   const room = link.setup.own?.room
   // An earlier release would take hidden fields for missing ones.
-  if (!knowsPermissions && Array.isArray(given?.read))
+  if (!knowsPermissions && (Array.isArray(given?.read) || given?.history === false))
     link.stop(
       'this client can read only some fields, which its release of Meldkit does not support: update it',
       'refused',

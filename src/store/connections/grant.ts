@@ -15,6 +15,8 @@ export interface Grant {
   readonly strong: true | readonly string[]
   readonly members: boolean
   readonly forward: boolean
+  /** Absent unless the peer receives no deleted text. */
+  readonly history?: false
   readonly user?: Json
 }
 
@@ -33,12 +35,16 @@ export const everything: Grant = { read: true, write: true, strong: true, member
 
 /** Fills in what was left out of permissions. The lists are copied: an application may go on with its own. */
 export function grantOf(permissions: Permissions): Grant {
-  const { read = true, write, strong, members = false, forward = false, user } = permissions
+  const { read = true, write, strong, members = false, forward = false } = permissions
   const grant = { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
-  return withUser(grant, user as Json)
+  return withOptional(grant, permissions)
 }
 
-const withUser = (grant: Grant, user: Json | undefined): Grant => (user === undefined ? grant : { ...grant, user })
+const withOptional = (grant: Grant, { history, user }: Permissions): Grant => ({
+  ...grant,
+  ...(history === false && { history }),
+  ...(user !== undefined && { user: user as Json }),
+})
 
 const fieldsOf = (fields: boolean | readonly string[] = false): true | readonly string[] =>
   fields === true || [...new Set(fields || [])].sort()
@@ -90,10 +96,13 @@ export function checkedRoom(name: unknown): string {
 export function decodeGrant(bytes: Uint8Array): Grant | undefined {
   const value = byteReader(bytes, 0, bytes.length).value()
   if (value === null) return undefined
-  const { read, write, strong, members, forward, user } = value as unknown as Grant
+  const { read, write, strong, members, forward } = value as unknown as Grant
   if (![read, write, strong].every(isFields))
     throw new DecodeError('malformed', 0, 'permissions with lists of fields', value)
-  return withUser({ read, write, strong, members: members === true, forward: forward === true }, user)
+  return withOptional(
+    { read, write, strong, members: members === true, forward: forward === true },
+    value as Permissions,
+  )
 }
 
 const isFields = (given: unknown): boolean =>
@@ -111,6 +120,12 @@ export const includes = (fields: true | readonly string[], name: string): boolea
 export interface Permissions {
   /** The fields that the peer can read. Default: all. */
   readonly read?: true | readonly string[]
+  /**
+   * False if the peer must not receive text and list items that were deleted before it connected. Default: true.
+   *
+   * @see docs/security.md#deleted-text
+   */
+  readonly history?: boolean
   /** The eventual, causal, session, bounded and weak fields that the peer can change. Default: none. */
   readonly write?: boolean | readonly string[]
   /** The strong and quorum fields that the peer can change. List all registers of a group, or none. Default: none. */

@@ -19,6 +19,7 @@ import { edit, finish } from './editor'
 import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
 import { eachRange } from './pending'
+import { awaitedBy, holderOf } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
@@ -116,8 +117,10 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   const deleted = mapReplicas(state.writerLogs, ({ deletes }) =>
     lastDot(deletes) === 0 ? undefined : lastDot(deletes),
   )
-  if (countReplicas(deleted) === 0) return state
+  // An undo that waits for another one keeps its content, although that is hidden.
+  const waiting = state.revivals.filter(revival => holderOf(revival) && awaitedBy(revival).length > 0)
+  if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  return reviveAboveFloor(state, finish(editor))
+  return reviveAboveFloor(state, finish(editor), waiting)
 }

@@ -11,6 +11,7 @@ import {
   contextOfDots,
   eachDotRange,
   hasSeen,
+  joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
@@ -174,12 +175,20 @@ function hiddenBelow<C extends Content>(state: SequenceState<C>, floor: VersionV
   return dotsOfPieces(hidden)
 }
 
-/** Finishes `next`, which is `state` with a raised floor: ends the revocations that would show deleted elements now. */
-export function reviveAboveFloor<C extends Content>(state: SequenceState<C>, next: SequenceState<C>): SequenceState<C> {
+/** Finishes `next`, which is `state` with a raised floor: ends the revocations that would show deleted elements now, and `others`. */
+export function reviveAboveFloor<C extends Content>(
+  state: SequenceState<C>,
+  next: SequenceState<C>,
+  others: Revivals<C> = [],
+): SequenceState<C> {
   const endings: Revival<C>[] = []
-  eachRevival(state.revivals, hiddenBelow(state, next.floor), (revival, from, to) => {
-    endings.push(ending(revival, from, to))
-  })
+  eachRevival(
+    state.revivals,
+    joinContexts(hiddenBelow(state, next.floor), dotsOfPieces(others)),
+    (revival, from, to) => {
+      endings.push(ending(revival, from, to))
+    },
+  )
   return withRevivals(next, joinRevivals(state.revivals, endings, next.floor))
 }
 

@@ -145,10 +145,9 @@ export function sequenceSince<C extends Content>(
   const floor = isRaised ? newer.floor : emptyReplicaMap<number>()
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
-  return settled(
-    makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivalsSince(newer, older, gap, rules)),
-    rules,
-  )
+  // A reader with more history than `older` lacks endings. Without them, the floor would make its deleted elements show.
+  const revivals = revivalsSince(newer, older, gap, rules, resend || isRaised)
+  return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }
 
 /** The revivals that say something new to a reader, with what it lacks of their children. */
@@ -157,18 +156,21 @@ function revivalsSince<C extends Content>(
   older: SequenceState<C>,
   gap: Gap,
   rules: ElementRules<C> | null,
+  repeatsEndings: boolean,
 ): Revivals<C> {
   const lacking: Revival<C>[] = []
-  for (const revival of revivals === older.revivals && !gap.resend ? [] : revivals)
+  for (const revival of revivals === older.revivals && !repeatsEndings ? [] : revivals)
     eachStretchOf(older.revivals, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
-      if (known === revival && !gap.resend) return
+      if (known === revival && !repeatsEndings) return
       const revocations = revival.revocations.flatMap(ours => {
         const theirs = revocationIn(known, ours)
         // A reader who has ended a revocation, or replaced it, takes nothing for its child.
         const isOver = theirs?.isEnded ?? hasSeen(gap.seenByOlder, ours.id, ours.counter)
         const delta = ours.child && !isOver ? rules?.since(ours.child, 0, theirs?.child ?? null, 0, gap) : undefined
         const isNews =
-          !theirs || hasSeen(gap.claimed, ours.id, ours.counter) || (ours.isEnded && (gap.resend || !theirs.isEnded))
+          !theirs ||
+          hasSeen(gap.claimed, ours.id, ours.counter) ||
+          (ours.isEnded && (repeatsEndings || !theirs.isEnded))
         const child = ours.child && rules?.holding(delta === undefined ? rules.nothing : delta)
         return isNews || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
       })

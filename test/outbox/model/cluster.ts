@@ -219,7 +219,8 @@ export class Cluster {
   private permissionsOf(user: string, version: number) {
     const { read, write } = this.roleOf(user)
     const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(version))
-    return { user, write: write ? known(write) : true, ...(read && { read: known(read) }) }
+    const history = !this.devices.get(user)!.lacksHistory
+    return { user, history, write: write ? known(write) : true, ...(read && { read: known(read) }) }
   }
 
   private async startServer(by: string): Promise<void> {

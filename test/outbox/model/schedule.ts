@@ -32,6 +32,7 @@ export const allFeatures = [
   'rules',
   'permissions',
   'read lists',
+  'no history',
   'tabs',
   'reloads',
   'client crashes',
@@ -65,6 +66,8 @@ export interface User {
   /** True if the user passes `replica`. */
   readonly isNamed: boolean
   readonly role: Role
+  /** True if the servers grant the user `history: false`. */
+  readonly lacksHistory?: boolean
   readonly aheadMs: number
   readonly undoGroupMs: number
   /** The first tab connects to the server. So does the second, but not the third. */
@@ -238,6 +241,8 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     name,
     isNamed: below(2) === 0,
     role: at === 0 ? {} : drawRole(fields, dice),
+    // From a stream of its own, so that it changes nothing else in a schedule.
+    lacksHistory: dice.has('no history') && randomBits(salt, 1, at) % 4 === 0,
     aheadMs: dice.has('fast clocks') && below(6) === 0 ? 3_600_000 : 0,
     undoGroupMs: dice.pick([0, 0, 500]),
     tabs: dice.has('tabs') ? dice.pick([1, 2, 3]) : 1,

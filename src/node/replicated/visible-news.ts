@@ -1,0 +1,81 @@
+/**
+ * Chooses what a copy without history sends for a change. docs/internals/outbox.md#clients-without-history explains the cases.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { type CausalContext, contextLeq, contextsDisjoint, hasSeen } from '../../core/clock/causal-context'
+import { type Dot, dotText } from '../../core/clock/dot'
+import { isPlainObject } from '../../core/codec/value'
+import { diff } from '../../replica/diff'
+import { merge } from '../../replica/merge'
+import { type Delta, withoutHistory } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { Revival } from '../../types/sequences/revival'
+import { eachSpan } from '../../types/sequences/span-tree'
+import { goneOf, type SequenceState } from '../../types/sequences/state'
+import type { PartialCopy } from './partial-state'
+
+/**
+ * Returns a delta that has the effect of `gained` on the copy and its peers, and no hidden text. Most changes are returned as they are.
+ *
+ * @param whole Returns the fields of the copy with their history.
+ */
+export function visibleNews(copy: PartialCopy, gained: Delta<AnyCrdt>, whole: () => Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { type, sync } = copy
+  const sequences = sequencesIn(gained.state)
+  const newsIn = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => diff(type, version, sync.replica)
+  const needsDeleteLogs = ({ revivals, floor, pending }: SequenceState): boolean =>
+    revivals.length > 0 || floor.ids.length > 0 || (copy.hasRevivals && pending.lost.ids.length > 0)
+  if (sequences.some(needsDeleteLogs)) return newsIn(withoutHistory(type, whole()))
+  const deletesOwn = ({ writerLogs, pending }: SequenceState): boolean =>
+    !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), gained.seen)
+  if (sequences.some(deletesOwn) || !contextsDisjoint(sync.replica.ahead, gained.seen))
+    return newsIn(withoutHistory(type, merge(type, sync.replica, gained)))
+  // The join drops an edit of a deleted list item.
+  return sequences.some(({ pending }) => pending.patches.length > 0)
+    ? newsIn(merge(type, sync.replica, gained))
+    : gained
+}
+
+export const hasRevivals = ({ state }: Delta<AnyCrdt>): boolean => revivalsIn(state).length > 0
+
+/**
+ * Returns true if a peer without history may be unable to reach a version by a merge.
+ *
+ * It ends the revocation of an element that stays hidden, and that is final. A later undo shows the element with its own content. But
+ * that undo may have no content, be ended, or have another child than the one that shows.
+ *
+ * @param gained All that the peer lacks, if that is known. An ending has no dot, so otherwise each one counts as new.
+ */
+export function needsReset(version: Delta<AnyCrdt>, seen: CausalContext, gained = version): boolean {
+  if (contextLeq(version.seen, seen)) return false
+  const news = revivalsIn(gained.state).flatMap(({ revocations }) => revocations)
+  const endings = new Set(news.filter(({ isEnded }) => isEnded).map(dotText))
+  const isSeen = ({ id, counter }: Dot): boolean => hasSeen(seen, id, counter)
+  return revivalsIn(version.state).some(
+    ({ revocations }) =>
+      revocations.some(each => !each.isEnded && isSeen(each)) &&
+      revocations.some(each => (each.isEnded ? endings.has(dotText(each)) : each.child !== null && !isSeen(each))),
+  )
+}
+
+const revivalsIn = /* @__PURE__ */ memoByIdentity((state: unknown): readonly Revival<unknown>[] =>
+  sequencesIn(state).flatMap(({ revivals }) => revivals),
+)
+
+/** Returns the texts and lists in a state of any type, also in fields of other schema versions. O(n). */
+function sequencesIn(state: unknown): SequenceState[] {
+  const sequences: SequenceState[] = []
+  const found = new Set([state])
+  const add = (part: unknown): void => {
+    if (typeof part === 'object' && part !== null && !ArrayBuffer.isView(part)) found.add(part)
+  }
+  for (const part of found as Set<object>)
+    if ('writerLogs' in part && !isPlainObject(part)) {
+      const sequence = part as SequenceState
+      sequences.push(sequence)
+      eachSpan(sequence.root, ({ content }) => add(content))
+      for (const rest of [sequence.pending.pieces, sequence.pending.patches, sequence.revivals]) add(rest)
+    } else Object.values(part).forEach(add)
+  return sequences
+}

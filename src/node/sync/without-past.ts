@@ -1,0 +1,31 @@
+/**
+ * Makes a sync machine forget deleted text, so that a new peer cannot receive it.
+ */
+
+import { logDropFirst, logRelease } from '../../core/collections/log'
+import { emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { outboxEnd } from './outbox'
+import type { SyncView } from './sync'
+import type { SyncState } from './sync-state'
+
+/**
+ * Returns the state without its history, outbox, log and snapshot. Positions stay valid, and a peer that is behind catches up.
+ *
+ * The replica must have been without history when the outbox was last empty.
+ */
+export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+  const state = view as SyncState<AnyCrdt>
+  const { replica, outbox } = state
+  if (outbox.entries.length === 0) return state
+  const entries = logRelease(logDropFirst(outbox.entries, outbox.entries.length))
+  const milestones = [{ number: outboxEnd(outbox), before: replica.seen, bytes: outbox.bytes }]
+  const next: SyncState<AnyCrdt> = {
+    ...state,
+    replica: replicaOf(replica.id, withoutHistory(type, replica), emptyDeltaLog()),
+    outbox: { ...outbox, entries, milestones, known: [] },
+    begin: undefined,
+    snapshot: undefined,
+  }
+  return next
+}
