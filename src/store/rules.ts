@@ -250,7 +250,7 @@ export function checkedRefusal(given: Refusal): Refusal {
   return { refuse, retry }
 }
 
-const known = ['read', 'history', 'write', 'strong', 'members', 'forward', 'user']
+const known = ['read', 'write', 'strong', 'history', 'members', 'forward', 'user']
 /** A user travels in the handshake, and in a header between the processes of a cluster. */
 const userBytesMax = 4096
 

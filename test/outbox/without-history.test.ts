@@ -378,3 +378,11 @@ test.each(Object.keys(kinds))(
     for (let seed = 1; seed <= byDepth(2, 20, 1000); seed++) await story(true, w => randomStory(w, kind, seed))()
   },
 )
+
+test.each([
+  ['an open revocation outlasts a later one that is ended', 'orMap', 46],
+  ['a guest receives an ending that its copy made when another guest joined', 'list of rows', 50],
+])(
+  '%s',
+  story(true, (w, _: string, kind: string, seed: number) => randomStory(w, kind, seed)),
+)

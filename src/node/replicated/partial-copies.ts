@@ -126,7 +126,12 @@ export function growCopies(
     // Confirmed state may have gained more in this step, which `whole` includes.
     const isLatest = contextLeq(delta.seen, joinContexts(before.seen, part.seen))
     const revives = lacksHistory(copy) && hasRevivals(delta)
-    if (revives && needsReset(whole(), before.seen, isLatest ? part : undefined)) stale.push(...copy.peers)
+    if (
+      lacksHistory(copy) &&
+      (revives || hasRevivals(part)) &&
+      needsReset(whole(), before.seen, isLatest ? part : undefined)
+    )
+      stale.push(...copy.peers)
     else {
       const next = revives ? { ...copy, hasRevivals: true } : copy
       tellCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta })

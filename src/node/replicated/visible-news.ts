@@ -10,7 +10,7 @@ import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import { type Delta, withoutHistory } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Revival } from '../../types/sequences/revival'
+import type { Revival, Revocation } from '../../types/sequences/revival'
 import { eachSpan } from '../../types/sequences/span-tree'
 import { goneOf, type SequenceState } from '../../types/sequences/state'
 import type { PartialCopy } from './partial-state'
@@ -52,11 +52,16 @@ export function needsReset(version: Delta<AnyCrdt>, seen: CausalContext, gained 
   const news = revivalsIn(gained.state).flatMap(({ revocations }) => revocations)
   const endings = new Set(news.filter(({ isEnded }) => isEnded).map(dotText))
   const isSeen = ({ id, counter }: Dot): boolean => hasSeen(seen, id, counter)
-  return revivalsIn(version.state).some(
-    ({ revocations }) =>
+  const isNewEnding = (each: Revocation<unknown>): boolean => each.isEnded && endings.has(dotText(each))
+  return revivalsIn(version.state).some(({ revocations }) => {
+    const mayLackHolder =
       revocations.some(each => !each.isEnded && isSeen(each)) &&
-      revocations.some(each => (each.isEnded ? endings.has(dotText(each)) : each.child !== null && !isSeen(each))),
-  )
+      revocations.some(each => isNewEnding(each) || (each.child !== null && !isSeen(each)))
+    // The stripped state drops an ended revocation that a later one replaces. The peer may have kept it as its holder.
+    const isReplaced = ({ by, last }: Revocation<unknown>): boolean =>
+      last > 0 && revocations.some(each => each.by === by && each.last > last && isSeen(each))
+    return mayLackHolder || revocations.some(each => isNewEnding(each) && isSeen(each) && isReplaced(each))
+  })
 }
 
 const revivalsIn = /* @__PURE__ */ memoByIdentity((state: unknown): readonly Revival<unknown>[] =>

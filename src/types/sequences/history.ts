@@ -19,7 +19,7 @@ import { edit, finish } from './editor'
 import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
 import { eachRange } from './pending'
-import { awaitedBy, holderOf } from './revival'
+import { awaitedBy, holderOf, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
@@ -122,5 +122,20 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  return reviveAboveFloor(state, finish(editor), waiting)
+  const { root, writerLogs, pending, floor, revivals } = state
+  return reviveAboveFloor(
+    makeState(root, writerLogs, pending, floor, revivals.map(withLastingHolder)),
+    finish(editor),
+    waiting,
+  )
+}
+
+/** A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes over its range. */
+function withLastingHolder<C>(revival: Revival<C>): Revival<C> {
+  const holder = holderOf(revival)
+  if (!holder?.last) return revival
+  let { last } = holder
+  for (const each of revival.revocations)
+    if (each.by === holder.by && (each.isEnded || each.child)) last = Math.max(last, each.last)
+  return { ...revival, revocations: revival.revocations.map(each => (each === holder ? { ...each, last } : each)) }
 }

@@ -152,7 +152,7 @@ export function sequenceSince<C extends Content>(
 
 /** The revivals that say something new to a reader, with what it lacks of their children. */
 function revivalsSince<C extends Content>(
-  { revivals }: SequenceState<C>,
+  { revivals, floor }: SequenceState<C>,
   older: SequenceState<C>,
   gap: Gap,
   rules: ElementRules<C> | null,
@@ -162,15 +162,16 @@ function revivalsSince<C extends Content>(
   for (const revival of revivals === older.revivals && !repeatsEndings ? [] : revivals)
     eachStretchOf(older.revivals, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
       if (known === revival && !repeatsEndings) return
+      // A reader with more history than `older` may still show the child of an ended revocation.
+      const repeats =
+        repeatsEndings || (floor.ids.length > 0 && revival.revocations.some(ours => !revocationIn(known, ours)))
       const revocations = revival.revocations.flatMap(ours => {
         const theirs = revocationIn(known, ours)
         // A reader who has ended a revocation, or replaced it, takes nothing for its child.
         const isOver = theirs?.isEnded ?? hasSeen(gap.seenByOlder, ours.id, ours.counter)
         const delta = ours.child && !isOver ? rules?.since(ours.child, 0, theirs?.child ?? null, 0, gap) : undefined
         const isNews =
-          !theirs ||
-          hasSeen(gap.claimed, ours.id, ours.counter) ||
-          (ours.isEnded && (repeatsEndings || !theirs.isEnded))
+          !theirs || hasSeen(gap.claimed, ours.id, ours.counter) || (ours.isEnded && (repeats || !theirs.isEnded))
         const child = ours.child && rules?.holding(delta === undefined ? rules.nothing : delta)
         return isNews || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
       })
