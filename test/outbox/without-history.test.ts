@@ -382,6 +382,7 @@ test.each(Object.keys(kinds))(
 test.each([
   ['an open revocation outlasts a later one that is ended', 'orMap', 46],
   ['a guest receives an ending that its copy made when another guest joined', 'list of rows', 50],
+  ['a guest resets when a later undo replaces the revocation that it shows', 'list of rows', 76],
 ])(
   '%s',
   story(true, (w, _: string, kind: string, seed: number) => randomStory(w, kind, seed)),

@@ -57,9 +57,9 @@ export function needsReset(version: Delta<AnyCrdt>, seen: CausalContext, gained 
     const mayLackHolder =
       revocations.some(each => !each.isEnded && isSeen(each)) &&
       revocations.some(each => isNewEnding(each) || (each.child !== null && !isSeen(each)))
-    // The stripped state drops an ended revocation that a later one replaces. The peer may have kept it as its holder.
+    // The stripped state drops an ended revocation that a later one replaces. The peer may still have it as its holder.
     const isReplaced = ({ by, last }: Revocation<unknown>): boolean =>
-      last > 0 && revocations.some(each => each.by === by && each.last > last && isSeen(each))
+      last > 0 && revocations.some(each => each.by === by && each.last > last)
     return mayLackHolder || revocations.some(each => isNewEnding(each) && isSeen(each) && isReplaced(each))
   })
 }
