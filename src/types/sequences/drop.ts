@@ -26,7 +26,7 @@ import { partOfPiece } from './integrate'
 import { eachRange } from './pending'
 import { type Run, right, rootRun } from './run'
 import { runIndexOf } from './run-index'
-import { type Content, continues, joined, partOf, type Span } from './span'
+import { appendSpan, type Content, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
 import { makePending, makePiece, type Patch, type Piece } from './state'
 import { within } from './tombstones'
@@ -81,11 +81,7 @@ export function dropElements<C extends Content>(
     kept = stays
   }
   const merged: Span<C>[] = []
-  for (const span of kept) {
-    const last = merged.at(-1)
-    if (last !== undefined && continues(last, span)) merged[merged.length - 1] = joined(last, span)
-    else merged.push(span)
-  }
+  for (const span of kept) appendSpan(merged, span)
   if (found !== undefined || orphans.length > 0) {
     editor.path.root = treeOf(merged)
     const runs = new Map<ReplicaId, Set<Run>>()

@@ -10,7 +10,6 @@ import {
   emptyContext,
   prefixOf,
   subtractContexts,
-  subtractRuns,
 } from '../../core/clock/causal-context'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../../core/clock/replica-map'
 import { type Deletion, deleteLogOf, deletionsWithin, lastDot } from './delete-log'
@@ -21,7 +20,7 @@ import { raiseFloor } from './join'
 import { eachRange } from './pending'
 import { awaitedBy, holderOf, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
-import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
+import { appendSpan, type Content, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
 import { makePending, makeState, noWriterLog, type Piece, type SequenceState } from './state'
 import { dotsOfPieces, within } from './tombstones'
@@ -53,19 +52,10 @@ export function sequenceAt<C extends Content>(
   })
   const dead = contextOfDots(deleted)
   const spans: Span<C>[] = []
-  let later: CollectedDots
-  const add = (span: Span<C>): void => {
-    const last = spans.at(-1)
-    if (last !== undefined && continues(last, span)) spans[spans.length - 1] = joined(last, span)
-    else spans.push(span)
-  }
+  const add = (span: Span<C>): void => appendSpan(spans, span)
   eachSpan(state.root, span => {
     const { run, offset, length, content } = span
     const first = run.start + offset
-    const known = within(seen, run.id, first, first + length - 1)
-    eachRange(subtractRuns([first, first + length - 1], known), (from, to) => {
-      later = collectDot(later, run.id, from, to)
-    })
     const gone = within(dead, run.id, first, first + length - 1)
     let next = first
     const revive = (to: number): void => {
@@ -89,11 +79,14 @@ export function sequenceAt<C extends Content>(
     })
     return parts
   })
-  const gone = subtractContexts(dead, dotsOfTree(spans))
+  const placed = dotsOfPieces(
+    spans.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })),
+  )
+  const gone = subtractContexts(dead, placed)
   const nothing = emptyContext()
   const pending = makePending<C>(null, pieces, gone, state.pending.lost, nothing, [])
   const editor = edit(makeState(treeOf(spans), writerLogs, pending, floor), null)
-  const unseen = contextOfDots(later)
+  const unseen = subtractContexts(placed, seen)
   if (countReplicas(unseen) > 0) dropElements(editor, unseen, unseen, nothing)
   const { root, writerLogs: left, pending: rest } = finish(editor)
   // A writer of whom nothing is left has no log.
@@ -101,10 +94,6 @@ export function sequenceAt<C extends Content>(
     writerLog.runs.length === 0 && writerLog.deletes === noWriterLog().deletes ? undefined : writerLog,
   )
   return withRevivals(makeState(root, own, rest, floor), revivalsAt(state, seen))
-}
-
-function dotsOfTree(spans: readonly Span<unknown>[]): CausalContext {
-  return dotsOfPieces(spans.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })))
 }
 
 /** Whether all of a state's past can be told exactly. */
@@ -122,12 +111,7 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  const { root, writerLogs, pending, floor, revivals } = state
-  return reviveAboveFloor(
-    makeState(root, writerLogs, pending, floor, revivals.map(withLastingHolder)),
-    finish(editor),
-    waiting,
-  )
+  return reviveAboveFloor({ ...state, revivals: state.revivals.map(withLastingHolder) }, finish(editor), waiting)
 }
 
 /** A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes over its range. */

@@ -11,7 +11,6 @@ import {
   contextOfDots,
   eachDotRange,
   hasSeen,
-  joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
@@ -158,38 +157,32 @@ export function differingElements<C extends Content>(a: SequenceState<C>, b: Seq
   return contextOfDots(found)
 }
 
-/** The revived elements that only a deletion which a floor forgets keeps hidden, or one that is forgotten already. */
-function hiddenBelow<C extends Content>(state: SequenceState<C>, floor: VersionVector): CausalContext {
-  const hidden = state.revivals
-    .filter(({ isLost }) => isLost)
-    .map(({ id, counter, length }) => ({ id, counter, length }))
-  eachStanding(
-    state,
-    dotsOfPieces(state.revivals),
-    (deletion, id, from, to, revival) => {
-      if (!awaitedBy(revival as Revival<C>).some(dot => dot.id === deletion.id))
-        hidden.push({ id, counter: from, length: to - from + 1 })
-    },
-    floor,
-  )
-  return dotsOfPieces(hidden)
-}
-
-/** Finishes `next`, which is `state` with a raised floor: ends the revocations that would show deleted elements now, and `others`. */
+/**
+ * Finishes `next`, which is `state` with a raised floor. It ends the revocations of `others`, and of the elements that only a
+ * forgotten deletion keeps hidden. They would show otherwise.
+ */
 export function reviveAboveFloor<C extends Content>(
   state: SequenceState<C>,
   next: SequenceState<C>,
   others: Revivals<C> = [],
 ): SequenceState<C> {
-  const endings: Revival<C>[] = []
-  eachRevival(
-    state.revivals,
-    joinContexts(hiddenBelow(state, next.floor), dotsOfPieces(others)),
-    (revival, from, to) => {
-      endings.push(ending(revival, from, to))
+  const { revivals } = state
+  const hidden: Pick<Revival<C>, 'id' | 'counter' | 'length'>[] = [
+    ...others,
+    ...revivals.filter(({ isLost }) => isLost),
+  ]
+  eachStanding(
+    state,
+    dotsOfPieces(revivals),
+    (deletion, id, from, to, revival) => {
+      if (!awaitedBy(revival as Revival<C>).some(dot => dot.id === deletion.id))
+        hidden.push({ id, counter: from, length: to - from + 1 })
     },
+    next.floor,
   )
-  return withRevivals(next, joinRevivals(state.revivals, endings, next.floor))
+  const endings: Revival<C>[] = []
+  eachRevival(revivals, dotsOfPieces(hidden), (revival, from, to) => endings.push(ending(revival, from, to)))
+  return withRevivals(next, joinRevivals(revivals, endings, next.floor))
 }
 
 /** The facts that delete, without dots, the revived elements that show or are not placed. Those that are hidden stay as they are. */

@@ -73,3 +73,10 @@ export function appended<C extends Content>(content: C, more: C): C {
 export function concatenated<C extends Content>(contents: readonly C[]): C {
   return (typeof contents[0] === 'string' ? contents.join('') : contents.flat(1)) as Content as C
 }
+
+/** Appends a span to a list, or joins it to the last one if it continues that. */
+export function appendSpan<C extends Content>(spans: Span<C>[], span: Span<C>): void {
+  const last = spans.at(-1)
+  if (last !== undefined && continues(last, span)) spans[spans.length - 1] = joined(last, span)
+  else spans.push(span)
+}
