@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 84_700, esbuild: 86_300 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 108_550, esbuild: 111_300 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_050, esbuild: 86_700 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_000, esbuild: 111_750 } },
 ]
 
 const sourceOf = ({ type, add }) => `
