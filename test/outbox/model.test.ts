@@ -12,7 +12,14 @@ import { combinations } from './model/combinations'
 import { kinds } from './model/kinds'
 import { mutants, replacing } from './model/mutants'
 import { runSchedule } from './model/run'
-import { firstSeedOfSeveral, firstSeedWithFeed, scheduleOf, severalServers, topologies } from './model/schedule'
+import {
+  allFeatures,
+  firstSeedOfSeveral,
+  firstSeedWithFeed,
+  scheduleOf,
+  severalServers,
+  topologies,
+} from './model/schedule'
 import { replay, type Search, search, seedsFrom, summaryOf } from './model/search'
 
 const only = process.env.MELDKIT_OUTBOX_SEED
@@ -59,19 +66,21 @@ const edits = Object.entries(kinds).flatMap(([name, { edits }]) =>
 describe.skipIf(only !== undefined)('schedules with all features', () => {
   let result: Search
   beforeAll(async () => {
-    result = await search(
-      new Set([
-        ...seedsFrom(1, schedules),
-        ...hardSeeds,
-        ...seedsFrom(firstSeedWithFeed, schedules / 5),
-        ...seedsFrom(firstSeedOfSeveral, schedules),
-        ...hardSeedsOfSeveral,
-      ]),
-    )
+    result = await search([
+      ...seedsFrom(1, schedules),
+      ...seedsFrom(firstSeedWithFeed, schedules / 5),
+      ...seedsFrom(firstSeedOfSeveral, schedules),
+    ])
   }, 12_000 * schedules)
 
   test('no schedule goes wrong', () => {
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
+  })
+
+  test('no schedule goes wrong that once did', { timeout: 1_200_000 }, async () => {
+    // All their users had the history.
+    const features = allFeatures.filter(feature => feature !== 'no history')
+    expect(summaryOf(await search([...hardSeeds, ...hardSeedsOfSeveral], features))).toEqual([])
   })
 
   test('every feature, fault and edit occurs', () => {

@@ -73,7 +73,10 @@ test('each version costs its size, and removing it frees that', async () => {
 
 test('a version that cannot be stored is an error', async () => {
   const full = memoryStorage()
-  const { server, errors } = await serve({ storage: room => (room === 'a' ? memoryStorage() : full) })
+  const { server, errors } = await serve({
+    storage: room => (room === 'a' ? memoryStorage() : full),
+    closeDeadline: 200,
+  })
   await server.versions('a').save('1')
   full.failWith(new Error('disk full'))
   await expect(server.versions('a').save('2')).rejects.toThrow('is not saved')
