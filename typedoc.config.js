@@ -36,7 +36,7 @@ export default {
   useFirstParagraphOfCommentAsSummary: true,
   kindSortOrder: ['Function'],
   visibilityFilters: {},
-  highlightLanguages: ['ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],
+  highlightLanguages: ['sql', 'ts', 'tsx', 'js', 'jsx', 'json', 'sh', 'md', 'html', 'vue', 'svelte', 'nginx'],
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
