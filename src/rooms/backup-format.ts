@@ -2,7 +2,7 @@
  * The bytes of a backup: `MB` and the version 1, then a `checked` frame with two saved rooms (`records.ts`), the room and its versions.
  */
 
-import { isBytes } from '../core/codec/byte-values'
+import { concatBytes, isBytes } from '../core/codec/byte-values'
 import { DecodeError } from '../core/codec/decode-error'
 import { checked, opened } from '../node/wire/blobs'
 import { decodeRoom, encodeRoom, type Records, unlimited } from './records'
@@ -19,10 +19,7 @@ export function encodeBackup({ room, versions }: Backup): Uint8Array {
   const body = checked(mark, to => {
     for (const records of [room, versions]) to.blob(encodeRoom(records))
   })
-  const bytes = new Uint8Array(header.length + body.length)
-  bytes.set(header)
-  bytes.set(body, header.length)
-  return bytes
+  return concatBytes([header, body])
 }
 
 /** @throws DecodeError for anything that `encodeBackup` has not written. */

@@ -19,7 +19,7 @@ import type { Room } from './room'
 import type { Loaded } from './saved-storage'
 import type { ManagedRoomServer } from './server'
 import type { Backend, Replacement } from './storages'
-import { within } from './waiting'
+import { endsWithin } from './waiting'
 
 export interface ManagementHost {
   readonly schema: Schema
@@ -107,13 +107,7 @@ export function management(host: ManagementHost): Management {
         async () => {
           await deleted?.add(room)
           await replaceVersions(room, new Map())
-          if (
-            (await within(
-              host.clock,
-              host.closeMs(),
-              feedDeletion(host.feeds, room).then(() => true),
-            )) === undefined
-          )
+          if (!(await endsWithin(host.clock, host.closeMs(), feedDeletion(host.feeds, room))))
             throw new StorageError(
               'failed',
               `rooms: ${room} is deleted, but a feed has not answered. Call delete again.`,

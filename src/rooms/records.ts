@@ -5,6 +5,7 @@
  * value. What `save` receives starts with `MR` and the version 1 before that.
  */
 
+import { concatBytes } from '../core/codec/byte-values'
 import { DecodeError } from '../core/codec/decode-error'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../node/wire/blobs'
 import type { RecordChange } from '../store/adapter'
@@ -80,10 +81,7 @@ const mark = 0x4d52
 
 export function encodeRoom(records: ReadonlyMap<string, Uint8Array>): Uint8Array {
   const body = checked(mark, to => writeChanges(to, changesOf(records)))
-  const bytes = new Uint8Array(header.length + body.length)
-  bytes.set(header)
-  bytes.set(body, header.length)
-  return bytes
+  return concatBytes([header, body])
 }
 
 /** @throws DecodeError for anything that `encodeRoom` has not written. */

@@ -40,7 +40,7 @@ import { noCounts, statusOf } from './status'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
-import { within } from './waiting'
+import { endsWithin, within } from './waiting'
 
 /**
  * Starts a WebSocket server for many documents, with one store per room. A client selects its room by URL.
@@ -188,13 +188,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
     await within(clock, closeMs(), lanes.idle())
     await Promise.all([stores.close(), entries.close(), deleted?.close()])
     await open.close()
-    if (
-      !(await within(
-        clock,
-        closeMs(),
-        lanes.idle().then(() => true),
-      ))
-    )
+    if (!(await endsWithin(clock, closeMs(), lanes.idle())))
       onError(new Error('rooms: a hook or a feed was still running when closeDeadline passed.'))
     lanes.isOver = true
     await entrance.stop()

@@ -15,6 +15,12 @@ export function within<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T
   return Promise.race([work, late]).finally(cancel)
 }
 
+/** Resolves to false if `work` is still running after `ms`. */
+export async function endsWithin(clock: Clock, ms: number, work: Promise<unknown>): Promise<boolean> {
+  const ended = work.then(() => true)
+  return (await within(clock, ms, ended)) === true
+}
+
 /** A promise, and the function that resolves it. */
 export interface Signal<T = void> {
   readonly promise: Promise<T>

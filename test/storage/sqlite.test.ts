@@ -16,7 +16,7 @@ describe.each(Object.entries(drivers))('as %s', (_, driver) => {
   const stored = async (run: ReturnType<typeof newSqlJs>, name?: string) =>
     Object.fromEntries([...(await sessionOf(driver(run), name)).records].map(([key, value]) => [key, [...value]]))
 
-  test('storages write to one database at once, and those with data are listed', async () => {
+  test('storages share one database, and sqliteNames lists each that has data', async () => {
     const run = newSqlJs()
     const db = driver(run)
     expect(await sqliteNames(db)).toEqual([])

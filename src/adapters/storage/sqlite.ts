@@ -5,6 +5,7 @@
  * count is the one it last saw, which fences off other connections without a lock that a crash could leave behind.
  */
 import { InvariantError, invariant, kindOf, show } from '../../core/base/error'
+import { concatBytes } from '../../core/codec/byte-values'
 import { type Storage, StorageError, type StorageSession } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 
@@ -159,16 +160,7 @@ function* readRecords(name: string): Transaction<{ revision: number; records: [s
   return { revision: yield* readRevision(name), records: [...parts].map(([key, all]) => [unescaped(key), joined(all)]) }
 }
 
-function joined(parts: Uint8Array[]): Uint8Array {
-  if (parts.length === 1) return parts[0]!
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
-  let offset = 0
-  for (const part of parts) {
-    bytes.set(part, offset)
-    offset += part.length
-  }
-  return bytes
-}
+const joined = (parts: Uint8Array[]): Uint8Array => (parts.length === 1 ? parts[0]! : concatBytes(parts))
 
 function* writeRecords(name: string, revision: number, operations: LevelOperation[]): Transaction<void> {
   if ((yield* readRevision(name)) !== revision)

@@ -24,6 +24,17 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return at === a.length
 }
 
+/** Returns a new array with the bytes of all parts. */
+export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
 /** The form of bytes in JSON. */
 export interface JsonBytes {
   readonly $bytes: string

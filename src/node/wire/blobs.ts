@@ -5,6 +5,7 @@
  */
 
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
+import { concatBytes } from '../../core/codec/byte-values'
 import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
 import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
@@ -41,14 +42,7 @@ export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
   const body = head.done()
   const length = byteWriter()
   length.uint(body.length)
-  const parts = [length.done(), body, ...blobs]
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
-  let at = 0
-  for (const part of parts) {
-    bytes.set(part, at)
-    at += part.length
-  }
-  return bytes
+  return concatBytes([length.done(), body, ...blobs])
 }
 
 /** Reads all of it, or throws a `DecodeError`. */
