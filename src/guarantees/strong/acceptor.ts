@@ -44,11 +44,14 @@ export function askedForVote(
   }
   const before = strong.acceptors.get(key) ?? emptyAcceptor
   const { state, answer } = answerOf(before, ask)
-  if (state !== before) {
-    persistVote(context, `strong/${key}`, encodeAcceptor(state))
-    context.strong = strongWith(strong, { acceptors: new Map(strong.acceptors).set(key, state) })
-  }
+  if (state !== before) storeVote(context, key, state)
   answerWhenSaved<StrongMessage>(context, from, { to: 'strong', kind: 'answer', name, answer })
+}
+
+/** Replaces the acceptor of a register, and saves it. Its ballots must be larger than before. */
+export function storeVote(context: StrongContext, key: string, state: StrongAcceptor): void {
+  persistVote(context, `strong/${key}`, encodeAcceptor(state))
+  context.strong = strongWith(context.strong, { acceptors: new Map(context.strong.acceptors).set(key, state) })
 }
 
 /** How many registers a node keeps for members with another schema. */

@@ -1,0 +1,58 @@
+/**
+ * Finds out which keys of a map or set a recipe uses, so that it can run on a map that has only some rows.
+ *
+ * A run counts only if the map had the right row for each of these keys. Otherwise the caller discards it, even if it threw.
+ */
+
+import type { Scalar } from '../../core/collections/key'
+import type { AnyCrdt } from '../../types/contract'
+
+/** The keys that one run of a recipe has read or written. */
+export interface UsedKeys {
+  readonly keys: Set<Scalar>
+  /** True if the run depends on all rows, for example through `size` or an iteration. */
+  isWhole: boolean
+}
+
+const rowTypes = /^((lww|mv|or)Map|(addWins|removeWins|causalLength|growOnly)Set)$/
+/** The methods of those types and their views that use only the row of their first argument. */
+const rowMethods = /^(get|has|set|add|at|create|delete|remove)$/
+
+/** Returns true for the types whose recipes can run on some rows. A migrated type may compute a row from others. */
+export function hasRows({ isKeyed, tag, lens }: AnyCrdt): boolean {
+  return isKeyed === true && lens === undefined && rowTypes.test(tag)
+}
+
+/** Returns the record of a run that has not started. */
+export function noKeysUsed(): UsedKeys {
+  return { keys: new Set(), isWhole: false }
+}
+
+/** Wraps the mutators or the view of a type with rows, so that each use is recorded in `used`. */
+export function recording<Target extends object>(target: Target, used: UsedKeys): Target {
+  const whole = <Result>(result: Result): Result => {
+    used.isWhole = true
+    return result
+  }
+  // The target is empty, because a proxy must report the properties of a frozen target unchanged.
+  return new Proxy({} as Target, {
+    get(_, name) {
+      const member: unknown = Reflect.get(target, name)
+      if (typeof name !== 'string' || !rowMethods.test(name)) return whole(member)
+      if (typeof member !== 'function') return member
+      return (key: unknown, ...rest: unknown[]) => {
+        if (isKey(key)) used.keys.add(key)
+        return member.call(target, key, ...rest)
+      }
+    },
+    has: (_, name) => whole(Reflect.has(target, name)),
+    ownKeys: () => whole([]),
+    getPrototypeOf: () => whole(Reflect.getPrototypeOf(target)),
+  })
+}
+
+/** No row has any other key, and no message could name it. */
+function isKey(key: unknown): key is Scalar {
+  if (typeof key === 'string') return !/\p{Surrogate}/u.test(key)
+  return key === null || typeof key === 'boolean' || Number.isFinite(key)
+}
