@@ -3,6 +3,7 @@
 import type { CausalContext } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import type { Limits } from '../core/codec/format'
+import type { Champ } from '../core/collections/champ'
 import type { AnyCrdt } from '../types/contract'
 import type { ChangeFilter } from './change-filter'
 import type { Members } from './members'
@@ -130,6 +131,17 @@ export interface Voting {
   readonly renewed: number
   /** Set while a member that has just started checks whether it lost data: the asks that wait for the result. */
   readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined
+  /** How fast each peer answers. Absent until the first one is measured. */
+  readonly timings?: Champ<string, PeerTiming>
+}
+
+/** The measurements of one peer (`guarantees/membership/round-trips.ts`). */
+export interface PeerTiming {
+  /** Its latest answer times, the newest last. */
+  readonly samplesMs: readonly number[]
+  /** The asks that it has not answered. `sentMs` is undefined if an answer would not show how long it took. */
+  readonly asks: readonly { readonly attempt: number; readonly call: number; readonly sentMs: number | undefined }[]
+  readonly isConnected: boolean
 }
 
 /** The size limits of a store, for one message and for all its data. */

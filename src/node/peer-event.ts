@@ -20,6 +20,8 @@ export type PeerEvent =
       readonly isDialed?: boolean | undefined
       /** True if the peer's release has the outbox protocol. */
       readonly hasOutbox?: boolean | undefined
+      /** The time that the peer took to answer the handshake. */
+      readonly roundTripMs?: number | undefined
     }
   | {
       readonly kind: 'disconnected'

@@ -8,6 +8,7 @@ import { type Duration, duration } from '../core/base/duration'
 import { type OperationId, operationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import type { Unreachable } from '../guarantees/facts'
+import type { Timed } from '../guarantees/membership/round-trips'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { StoreContext } from './context'
 import { FewMap } from './few'
@@ -78,10 +79,12 @@ function questions(store: StoreContext): Questions {
     const { name, shell } = store.currentNode()
     // After an unknown outcome there is another writer, so that its row in the register stays for who resumes it.
     const operation = options.operation ?? operationId(`${name}:${shell.state.life + unknowns}`, ++asked)
-    const again = () => store.currentNode().shell.ask(operation, request, true)
+    const timed: NodeRequest & Timed =
+      given === undefined ? request : { ...request, deadlineAtMs: startMs + duration(given) }
+    const again = () => store.currentNode().shell.ask(operation, timed, true)
     const slot: Slot = { outcome: undefined, isRead, again: isQueued ? again : undefined }
     slots.set(operation, [...(slots.get(operation) ?? []), slot])
-    shell.ask(operation, request, options.operation !== undefined)
+    shell.ask(operation, timed, options.operation !== undefined)
     const over = (reason: string) => {
       // What is still tried would keep others of its datum waiting, and could be done twice when it is resumed elsewhere.
       const isEnded = request.kind !== 'members' && slots.get(operation)?.length === 1

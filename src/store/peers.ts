@@ -270,7 +270,8 @@ export class Peers implements LinkEvents, ShellPeers {
     this.#reached = undefined
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
-    inbound.push({ kind: 'connected', peer: name, hasOutbox, isDialed, writable, ...about })
+    const roundTripMs = this.links.to(name)?.roundTripMs
+    inbound.push({ kind: 'connected', peer: name, hasOutbox, isDialed, writable, roundTripMs, ...about })
   }
 }
 

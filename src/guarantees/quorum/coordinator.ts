@@ -32,11 +32,12 @@ import {
   removed,
   withRun,
 } from '../membership/operations'
+import { answerWaitMs, giveUpAtMs, recordAsk } from '../membership/round-trips'
 import type { CopyAsk } from './codec'
 import type { Copy, Made, QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
 import { datumOf, termsFor } from './hosted'
-import { quorumProblem, quorumsAmong } from './level'
+import { quorumProblem, quorumsAmong, sizeAmong } from './level'
 import { answerFound } from './proxy'
 import type { QuorumSettings } from './replica'
 import type { QuorumAsked, QuorumContext, QuorumData, QuorumRequest, QuorumRun, QuorumWork } from './state'
@@ -102,7 +103,7 @@ export function begin(context: QuorumContext, data: QuorumData, between: Between
     finish(context, data, between, failed(problem))
     return
   }
-  const about = { id, key, plan: planAmong(declared, members, work), join: copies.join }
+  const about = { id, key, plan: planAmong(context, declared, work), join: copies.join }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
   const attempt = newAttempt(context, quorum.rounds)
   const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
@@ -120,6 +121,7 @@ export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, e
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
+      recordAsk(context, to, name)
       const terms = termsFor(context, to, key, datum)
       const read: CopyAsk = { to: 'quorum', kind: 'read', name, epoch, key, ...(terms && { terms }) }
       send<CopyAsk>(
@@ -308,11 +310,6 @@ export function endQuorum(
   return outcome
 }
 
-/** After what time those that are silent are asked again. */
-const againMs = 200
-/** How long a round looks for a quorum. */
-const roundMs = 2400
-
 /** Why nothing can be read and written among these members; undefined when it can. */
 function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): string | undefined {
   return quorumProblem(declared, members) ?? (next === undefined ? undefined : quorumProblem(declared, next))
@@ -324,16 +321,20 @@ function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): st
  * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old one that is gone
  * cannot store anything, and is perhaps why the members change.
  */
-function planAmong(declared: Quorum<AnyCrdt>, { epoch, members, next }: Members, work: QuorumWork): QuorumPlan {
+function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: QuorumWork): QuorumPlan {
+  const { epoch, members, next } = context.members
   const now = quorumsAmong(declared, members)
   const later = next === undefined ? now : quorumsAmong(declared, next)
   const isTransfer = work.kind === 'transfer'
   const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
   const isRead = work.kind === 'proxy' || (work.kind === 'quorum' && work.recipe === undefined)
+  const nowMs = context.moment.monotonicMs
+  const needed = sizeAmong(isRead ? declared.read : declared.write, members)
+  const endMs = giveUpAtMs(context, system.members, needed, nowMs, work.kind === 'quorum' ? work : {})
   return quorumPlan({
     configuration: configuration(system, epoch),
-    deadlineMs: roundMs,
-    againMs,
+    deadlineMs: Math.min(Math.ceil(endMs - nowMs), Number.MAX_SAFE_INTEGER),
+    againMs: answerWaitMs(context, system.members),
     repair: isTransfer ? 'awaited' : isRead ? declared.repair : 'none',
   })
 }

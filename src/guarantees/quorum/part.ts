@@ -17,6 +17,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import type { RunTimer } from '../membership/operations'
 import { abortOutdated, answeredRun, dropDamaged, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
+import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
 import type { QuorumMessage } from './codec'
 import { quorumCodec, recordPrefix } from './codec'
 import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
@@ -62,6 +63,8 @@ export function quorumPart(
     message(context, from, message) {
       if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
     },
+    connected: recordConnected,
+    disconnected: recordDisconnected,
     timer: (context, timer) => quorumTimer(context, settings, timer),
     epochChanged: context =>
       abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
@@ -96,6 +99,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     else if (work !== 'answered') look(context, settings, message.key, work)
     return
   }
+  if (votersOf(context.members).includes(from)) recordAnswer(context, from, message.name)
   const run = answeredRun(context, context.quorum.running, message.name)
   if (run === undefined) return
   const came = { from, call: message.name.call, ...context.moment }

@@ -12,6 +12,7 @@ import { noHints } from '../../quorum/hints'
 import type { QuorumReplicaState } from '../../quorum/quorum-replica'
 import type { QuorumOperation } from '../../quorum/quorum-state'
 import type { AnyCrdt } from '../../types/contract'
+import type { Timed } from '../membership/round-trips'
 import type { Copies, Copy, Made, QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
 
@@ -100,7 +101,7 @@ export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() =>
 })
 
 /** Reads a quorum field, or changes it by a recipe. */
-export interface QuorumRequest {
+export interface QuorumRequest extends Timed {
   readonly kind: 'quorum'
   readonly key: string
   readonly recipe?: QuorumRecipe

@@ -7,6 +7,7 @@ import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/acceptor'
 import type { CasState } from '../../quorum/cas-state'
 import type { Unreachable } from '../facts'
+import type { Timed } from '../membership/round-trips'
 import type { RegisterValue, StrongDatum } from './register-value'
 
 /** What CASPaxos asks an acceptor of a node. */
@@ -46,7 +47,9 @@ export type RegisterChange = (
 ) => { readonly data: { readonly [name: string]: StrongDatum }; readonly result: unknown }
 
 /** What handles ask for. */
-export type StrongRequest =
+export type StrongRequest = Timed & UntimedRequest
+
+type UntimedRequest =
   /** Reads all data of a register of strong data. */
   | { readonly kind: 'read'; readonly key: string; readonly otherwise?: Unreachable }
   /**

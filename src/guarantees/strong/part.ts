@@ -12,6 +12,7 @@ import type { Groups } from '../../node/replicated/partial-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { RunTimer } from '../membership/operations'
 import { dropDamaged, isHiddenAsk, isHiddenRequest } from '../membership/operations'
+import { recordConnected, recordDisconnected } from '../membership/round-trips'
 import { loadAcceptors } from './acceptor'
 import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -72,10 +73,12 @@ export function agreedPart(
       else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
       else startMove(context, settings, [])
     },
-    connected(context, { peer }) {
-      if (hiddenFor(context, peer).length > 0) leaveQueues(context, peer)
+    connected(context, event) {
+      recordConnected(context, event)
+      if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
     },
     disconnected(context, peer) {
+      recordDisconnected(context, peer)
       leaveQueues(context, peer)
       proxyLost(context, peer)
     },

@@ -100,6 +100,9 @@ export class Link {
   codec: ConnectionCodec
   /** The monotonic time of the peer's last frame, or of connecting. */
   heardMs: number
+  /** The time from this node's hello to the peer's welcome, once the link is open. */
+  roundTripMs!: number
+  #helloMs!: number
   readonly #writer: FrameWriter
   readonly #reader: FrameReader
   readonly #inbox = new Queue<Uint8Array>()
@@ -301,6 +304,7 @@ export class Link {
       const store = connection.storeName ?? setup.self.store
       // Tabs of earlier releases would refuse a room. A server that has announced one can read it.
       const room = connection.isIncoming === false ? setup.own?.room : undefined
+      this.#helloMs = setup.timers.nowMs()
       this.write('hello', encodeHello({ ...setup.self, store, credentials, room }))
       next()
     }
@@ -403,6 +407,7 @@ export class Link {
     if (this.isAccepted()) this.compareRooms()
     if (!this.isAccepted()) return
     this.stage = 'open'
+    this.roundTripMs = this.setup.timers.nowMs() - this.#helloMs
     this.#cancelHandshake?.()
     this.#cancelHandshake = undefined
     this.owner.opened(this)
