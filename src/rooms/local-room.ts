@@ -4,6 +4,7 @@
  * The store is the only member of its room, so it decides about strong and quorum data alone.
  */
 
+import type { RecoveryRequest } from '../guarantees/recovery/part'
 import type { Schema } from '../guarantees/schema'
 import type { NodeState } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
@@ -38,6 +39,8 @@ export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' 
   readonly lanes: Lanes
   readonly budget: MemoryBudget
   readonly feeds?: FeedsHost
+  /** When the server started, if it keeps its rooms only in memory. */
+  readonly inMemorySinceMs?: number | undefined
   /** Returns the time that closing may still take. */
   readonly closeMs: () => number
   readonly onError: (error: unknown, room?: string) => void
@@ -112,7 +115,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   async open(): Promise<void> {
     const { kind, name, disk } = this
-    const { onOpen, onChange, feeds } = kind
+    const { onOpen, onChange, feeds, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
     const options: StoreOptions = {
@@ -126,6 +129,8 @@ class LocalRoom implements Room, Transport, DiskOwner {
     this.opened = await openWithParts(kind.schema, options, this.identity)
     const { store, context } = this.opened
     try {
+      if (sinceMs !== undefined && context.plan.agreed.length > 0)
+        (context as StoreContext).take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
       this.uncount = kind.budget.follow(context, () => this.shed())
       if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
         this.feeds = roomFeeds(feeds, name, disk, context)

@@ -113,6 +113,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
   const documents: RoomKind = {
     ...{ ...options, ...shared, schema, feeds },
     options: { ...common, rules: { ...rules, checkGrowth: budget.checkGrowth } },
+    inMemorySinceMs: own.bytes && !engine ? clock.wallMs() : undefined,
     revived: async room => deleted?.remove(room, true),
   }
   const shelves: RoomKind = { ...shared, schema: versionsSchema(), options: common, watch: freeRemoved }

@@ -112,7 +112,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === name)
     const part =
       name === 'recovery'
-        ? features.recovery.get().recoveryPart(options, plan.agreed.length > 0)
+        ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
         : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
     if (part !== undefined) made.set(name, part)
     return part

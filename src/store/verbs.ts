@@ -254,7 +254,7 @@ function membersOf(context: StoreContext): StoreMembers {
     const left = missing.length === 0 ? ok(options) : await loadWithin(context, missing, options)
     return left.kind === 'ok' ? features.members.get().changeMembers(context, add, remove, left.value) : left
   }
-  const recover = async (kind: RecoveryRequest['kind']): Promise<void> => {
+  const recover = async (kind: 'catchUp' | 'acceptLoss'): Promise<void> => {
     await features.recovery.load()
     context.take<RecoveryRequest>({ kind })
   }

@@ -40,3 +40,17 @@ export function withWrite(history: WriteHistory, life: number): WriteHistory {
   const dropped = lives.length > livesMax ? lives.shift() : undefined
   return { floor: dropped?.count ?? history.floor, lives }
 }
+
+/** Returns a history in which every write up to a number counts as held. */
+export function withFloor({ floor, lives }: WriteHistory, count: number): WriteHistory {
+  return { floor: Math.max(floor, count), lives: lives.filter(last => last.count > count) }
+}
+
+/**
+ * Returns a history that includes every write made before a time, even those that it has never heard of.
+ *
+ * The count jumps to 100 for each millisecond of that time. No member writes that fast, so all earlier counts are lower.
+ */
+export function withAllBefore(history: WriteHistory, wallMs: number): WriteHistory {
+  return withFloor(history, Math.floor(wallMs * 100))
+}

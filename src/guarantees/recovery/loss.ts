@@ -7,6 +7,7 @@
 
 import { show } from '../../core/base/error'
 import { cancelTimer, note, partFor, setTimer, votingWith } from '../../node/effects'
+import { isAlone, votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
 import { majorityOf } from '../../quorum/counts'
 import type { Loss } from './codec'
@@ -20,28 +21,34 @@ const causes: Readonly<Record<Loss, string>> = {
   damaged: 'its storage was damaged',
 }
 
-/** Records whether a member has lost data, for `status()` and the console. */
-export function setLoss(context: RecoveryContext, name: string, loss: Loss | undefined): void {
+/** Records whether a member has lost data, for `status()` and the console. `witness` is the client that has shown it. */
+export function setLoss(context: RecoveryContext, name: string, loss: Loss | undefined, witness?: string): void {
   if (context.voting.lost.has(name) === (loss !== undefined)) return
   const lost = new Map(context.voting.lost)
   if (loss === undefined) lost.delete(name)
   else {
-    const text = `The member ${show(name)} has lost data: ${causes[loss]}. It does not vote until it has caught up from a majority of the members. Connect them. If too few of them still have their data, call members.acceptLoss() on ${show(name)}.`
+    const proof = witness === undefined ? '' : ` The client ${show(witness)} has seen a later change.`
+    const remedy =
+      votersOf(context.members).length === 1
+        ? 'Its strong and quorum fields have stopped. Restore its latest data. To go on without that,'
+        : 'It does not vote until it has caught up from a majority of the members. Connect them. If too few of them still have their data,'
+    const text = `The member ${show(name)} has lost data: ${causes[loss]}.${proof} ${remedy} call members.acceptLoss() on ${show(name)}.`
     lost.set(name, text)
-    warn(context, text)
+    // Another process may have replaced a sole member. Only a write that succeeds shows that it has not.
+    if (!isAlone(context)) warn(context, text)
   }
   context.voting = votingWith(context.voting, { lost })
 }
 
-function warn(context: RecoveryContext, text: string): void {
+export function warn(context: RecoveryContext, text: string): void {
   context.effects.push({ kind: 'warning', text: `Store ${show(context.self)}: ${text}` })
 }
 
 /** Stops voting, also across restarts. */
-export function lose(context: RecoveryContext, loss: Loss): void {
+export function lose(context: RecoveryContext, loss: Loss, witness?: string): void {
   note(context, 'member lost data')
   update(context, { loss })
-  setLoss(context, context.self, loss)
+  setLoss(context, context.self, loss, witness)
   context.voting = votingWith(context.voting, { renewed: 0 })
   saveNext(context, otherMembers(context))
   sendReport(context, otherMembers(context), 'update')

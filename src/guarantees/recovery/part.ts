@@ -2,7 +2,8 @@
  * The part that finds out when a member has lost data.
  *
  * A member numbers its writes. It sends the number with each handshake, and after each vote. The others remember it, and send it back
- * with their handshakes. A member that lacks such a write has lost data (`loss.ts`).
+ * with their handshakes. A member that lacks such a write has lost data (`loss.ts`). A sole member relies on its clients
+ * instead (`witnesses.ts`).
  */
 
 import { ok } from '../../core/base/outcome'
@@ -12,56 +13,82 @@ import { isAlone, isReliedOn, membersRecord, votersOf } from '../../node/members
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
+import { fieldsIn } from '../../node/replicated/partial-state'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { decodeReport, encodeReport, type RecoveryMessage, recoveryCodec, reportRecord } from './codec'
-import { countOf, includes, type Mark, noWrites } from './history'
-import { catchUp, endIfCaughtUp, lose, setLoss, voteAgain } from './loss'
+import { countOf, includes, type Mark, noWrites, withAllBefore } from './history'
+import { catchUp, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
 import type { RecoveryContext, WithRecovery } from './state'
-import { emptyRecovery, noMarks, otherMembers, save, saveNext, sendReport, update } from './state'
+import { emptyRecovery, noMarks, otherMembers, save, saveMs, saveNext, sendReport, update } from './state'
+import {
+  checkReturned,
+  forgetPeer,
+  informClients,
+  keepMark,
+  mayChangeAny,
+  numberChanges,
+  refusesAsk,
+  returnMark,
+  saveWitnessed,
+  witness,
+  witnessedRecord,
+} from './witnesses'
 
-/** `catchUp` and `acceptLoss` are those of `store.members`. `save` comes when the store closes. */
-export interface RecoveryRequest {
-  readonly kind: 'catchUp' | 'acceptLoss' | 'save'
-}
+export type RecoveryRequest =
+  /** `catchUp` and `acceptLoss` are those of `store.members`. `save` comes when the store closes. */
+  | { readonly kind: 'catchUp' | 'acceptLoss' | 'save' }
+  /** The storage is in memory since this time, so the loss of earlier writes is expected. */
+  | { readonly kind: 'inMemory'; readonly sinceMs: number }
+  /** A mark that the node before this one has witnessed. */
+  | { readonly kind: 'witnessed'; readonly member: string; readonly mark: Mark }
 
 type RecoveryTimer = readonly ['recovery', 'catch up' | 'save'] | readonly ['recovery', 'check', turnsLeft: number]
 
 /** After a start, a member waits half a second at most for the handshakes of the others. */
 const checkMs = 100
 const checkTurns = 5
-/** The marks of others are saved with the next vote, or after this time. A write for each would delay that vote. */
-const saveMs = 50
 
-/** Makes the part. `hasFields` is true if the schema has strong or quorum fields. */
+/** Makes the part. `keys` are those of the schema's strong and quorum fields. */
 export function recoveryPart(
-  { sync, isVolatile = false }: NodeOptions,
-  hasFields: boolean,
+  { sync, isVolatile = false, changeFilter, groups = {} }: NodeOptions,
+  keys: readonly string[],
 ): Part<WithRecovery, RecoveryMessage, RecoveryRequest, RecoveryTimer> {
   const isReliable = sync?.isReliable === true
+  const fields = keys.flatMap(key => fieldsIn(groups, key))
   return {
     name: 'recovery',
-    requests: ['catchUp', 'acceptLoss', 'save'],
+    requests: ['catchUp', 'acceptLoss', 'save', 'inMemory', 'witnessed'],
     initial: { recovery: emptyRecovery() },
     codec: recoveryCodec,
-    start: (context, event) => load(context, event, hasFields),
-    request(context, { operation, request: { kind } }) {
-      if (kind === 'save') return saveMarks(context)
-      if (kind === 'catchUp') lose(context, 'older')
-      else {
-        for (const part of context.parts) part.votesLost?.(context)
-        if (context.recovery.loss !== undefined) voteAgain(context)
-      }
+    start: (context, event) => load(context, event, keys.length > 0),
+    request(context, { operation, request }) {
+      if (request.kind === 'save') return saveMarks(context)
+      if (request.kind === 'inMemory') forgive(context, request.sinceMs)
+      else if (request.kind === 'witnessed') {
+        const { member, mark } = request
+        if (mark.count > (context.recovery.witnessed.get(member)?.count ?? 0)) keepMark(context, member, mark)
+      } else if (request.kind === 'catchUp') lose(context, 'older')
+      else acceptLoss(context)
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
     connected(context, { peer }) {
       if (otherMembers(context).includes(peer)) sendReport(context, [peer], 'ask')
+      else returnMark(context, peer)
+      forgetPeer(context, peer)
     },
-    refuses(context, from, { to }) {
+    disconnected: forgetPeer,
+    refuses(context, from, message) {
+      const { to } = message
       // The handshake would have come first, so this is an earlier release, which sends none.
       if (isReliable && (to === 'strong' || to === 'quorum')) countHeard(context, from)
-      return false
+      return refusesAsk(context, from, message)
     },
-    message: receiveReport,
+    message(context, from, report) {
+      const voters = votersOf(context.members)
+      if (voters.includes(from)) (voters.includes(context.self) ? receiveReport : witness)(context, from, report)
+      // Without a storage, the loss of all data at a restart is expected.
+      else if (!isVolatile) checkReturned(context, from, report, () => mayChangeAny(changeFilter, from, fields))
+    },
     timer(context, timer) {
       if (timer[1] === 'catch up') catchUp(context)
       else if (timer[1] !== 'check') saveMarks(context)
@@ -86,9 +113,15 @@ export function recoveryPart(
       return true
     },
     afterEvent(context, before) {
+      if (isAlone(context)) {
+        if (!isVolatile) numberChanges(context, before, keys)
+        informClients(context, before as Partial<WithRecovery>)
+      }
       // Without a storage, a restart loses all votes, so one number is enough.
-      if (!isVolatile || countOf(context.recovery.history) === 0) numberVotes(context, before)
+      else if (!isVolatile || countOf(context.recovery.history) === 0) numberVotes(context, before)
     },
+    handOver: ({ recovery }) =>
+      Array.from(recovery.witnessed, ([member, mark]) => ({ kind: 'witnessed', member, mark })),
     backup({ self, recovery: { history, marks } }) {
       const last = history.lives.at(-1)
       if (last === undefined) return []
@@ -103,6 +136,9 @@ function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFiel
   const bytes = records.get(reportRecord)
   const report = bytes && unlessDamaged(context, reportRecord, () => decodeReport(bytes))
   if (report !== undefined) update(context, { ...report, saved: report.history })
+  const kept = records.get(witnessedRecord)
+  const witnessed = kept && unlessDamaged(context, witnessedRecord, () => decodeReport(kept).marks)
+  if (witnessed !== undefined) update(context, { witnessed })
   // A torn write, which the event names, was never acknowledged.
   const isUnreadable = context.damaged.some(key => isReliedOn(key) && !damaged.includes(key))
   const isCut = records.has(lostWrites) || damaged.includes(lostWrites)
@@ -132,6 +168,17 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
   if (!isVolatile) saveNext(context, others)
 }
 
+function acceptLoss(context: RecoveryContext): void {
+  for (const part of context.parts) part.votesLost?.(context)
+  // Clients may return any lost write later, also if none has done so yet.
+  if (isAlone(context)) forgive(context, context.moment.wallMs)
+  if (isAlone(context) || context.recovery.loss !== undefined) voteAgain(context)
+}
+
+function forgive(context: RecoveryContext, beforeMs: number): void {
+  update(context, { history: withAllBefore(context.recovery.history, beforeMs) })
+}
+
 const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
 
 function countHeard(context: RecoveryContext, from: string): void {
@@ -150,7 +197,6 @@ function endCheck(context: RecoveryContext): void {
 
 function receiveReport(context: RecoveryContext, from: string, { kind, history, marks, loss }: RecoveryMessage): void {
   const voters = votersOf(context.members)
-  if (!voters.includes(from)) return
   for (const [name, mark] of marks) {
     if (name === context.self) check(context, mark)
     else if (name !== from && voters.includes(name)) passOn(context, name, mark)
@@ -200,6 +246,7 @@ function remember(context: RecoveryContext, name: string, mark: Mark): void {
 
 function saveMarks(context: RecoveryContext): void {
   if (context.recovery.isDirty) save(context, [])
+  saveWitnessed(context)
 }
 
 /** Numbers the write of a step that has stored votes. The members that count them get the number. */
@@ -215,10 +262,12 @@ function numberVotes(context: RecoveryContext, before: NodeState): void {
 }
 
 function sendSaved(context: RecoveryContext, token: number): void {
-  const { writes } = context.recovery
+  const { writes, savedLoss } = context.recovery
   const done = writes.filter(write => write.token <= token)
   const last = done.at(-1)
   if (last === undefined) return
-  update(context, { saved: last.history, writes: writes.slice(done.length) })
+  update(context, { saved: last.history, savedLoss: last.loss, writes: writes.slice(done.length) })
   sendReport(context, [...new Set(done.flatMap(({ to }) => to))], 'update', noMarks)
+  const text = context.voting.lost.get(context.self)
+  if (isAlone(context) && text !== undefined && savedLoss === undefined && last.loss !== undefined) warn(context, text)
 }

@@ -2,10 +2,11 @@
  * The state of the recovery part, and how it is saved and sent.
  */
 
+import { type Champ, emptyChamp } from '../../core/collections/champ'
 import { persist, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { StepContext } from '../../node/part'
-import { encodeReport, type RecoveryMessage, type Report, reportRecord } from './codec'
+import { encodeReport, type Loss, type RecoveryMessage, type Report, reportRecord } from './codec'
 import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
 
 /** `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied from another member. */
@@ -13,20 +14,30 @@ export interface RecoveryState extends Report {
   readonly hasBegun: boolean
   /** The history on disk. Only this one is sent: a write that a crash takes back was never acknowledged, so it is no loss. */
   readonly saved: WriteHistory
+  readonly savedLoss: Loss | undefined
   /** The writes under way, and the peers whose answers wait for each. */
-  readonly writes: readonly { readonly token: number; readonly history: WriteHistory; readonly to: readonly string[] }[]
+  readonly writes: readonly (Omit<Report, 'marks'> & { readonly token: number; readonly to: readonly string[] })[]
   /** How many handshakes end the check after a start (`voting.deferred`), and the members that have sent theirs. */
   readonly needed: number
   readonly heard: readonly string[]
   /** True if `marks` has changed since the last write. */
   readonly isDirty: boolean
+  /** On a sole member: the clients that have its last saved mark, or know of its loss. */
+  readonly informed: Champ<string, true>
+  /** On a client: the last mark from each sole member, and whether one has changed since the last write. */
+  readonly witnessed: ReadonlyMap<string, Mark>
+  readonly isWitnessedDirty: boolean
 }
+
+/** The marks of others are saved with the next vote, or after this time. A write for each would delay that vote. */
+export const saveMs = 50
 
 export const noMarks: ReadonlyMap<string, Mark> = /* @__PURE__ */ new Map()
 
 export const emptyRecovery = (): RecoveryState => ({
   ...{ history: noWrites, marks: noMarks, loss: undefined },
   ...{ hasBegun: false, saved: noWrites, writes: [], needed: 0, heard: [], isDirty: false },
+  ...{ savedLoss: undefined, informed: emptyChamp(), witnessed: noMarks, isWitnessedDirty: false },
 })
 
 /** What the part adds to the state of a node. */
@@ -48,9 +59,9 @@ export function otherMembers({ self, members, isRemoved }: StepContext): readonl
 
 /** Writes the record. Once it is on disk, the peers in `to` get its number. */
 export function save(context: RecoveryContext, to: readonly string[]): void {
-  const { history, writes } = context.recovery
+  const { history, loss, writes } = context.recovery
   const token = persist(context, reportRecord, encodeReport(context.recovery))
-  update(context, { writes: [...writes, { token, history, to }], isDirty: false })
+  update(context, { writes: [...writes, { token, history, loss, to }], isDirty: false })
 }
 
 /** The same with the next number. */

@@ -125,7 +125,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
         agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, whole, operationsMax),
         agePart(bounds),
-        ...(options.recovers ? [recoveryPart(whole, true)] : []),
+        ...(options.recovers ? [recoveryPart(whole, [...strong, ...Object.keys(quorum)])] : []),
       ],
       findPart: () => undefined,
       sync: allExtensions,

@@ -1,0 +1,136 @@
+/**
+ * Clients as the witnesses of a sole member, which has no other member to remember its writes.
+ *
+ * The member numbers each step that changes strong or quorum data. Its last saved mark precedes whatever it next sends a client about
+ * such data. The client saves the mark, and returns it first on each connection. A member that lacks that write stops (`loss.ts`).
+ */
+
+import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import type { ChangeFilter } from '../../node/change-filter'
+import { persist, send, setTimer } from '../../node/effects'
+import { isAlone, votersOf } from '../../node/members'
+import type { NodeEffect } from '../../node/node-event'
+import type { AskName, NodeMessage } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { encodeReport, type RecoveryMessage, type Report } from './codec'
+import { includes, type Mark, noWrites, withFloor } from './history'
+import { lose, setLoss } from './loss'
+import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecovery } from './state'
+
+/** The record of a client. It holds a report with only marks. */
+export const witnessedRecord = 'recovery/witnessed'
+
+/** The messages that say nothing about strong or quorum data. All others need a mark, so a new part needs no hook. */
+const unrelated: readonly string[] = ['eventual', 'causal', 'outbox', 'schema', 'members', 'weak', 'age', 'recovery']
+
+/** A client's count is believed up to here, so that the member can go on counting. */
+const countMax = 4e15
+
+/** Sends before all other effects of this step. */
+function sendFirst(context: RecoveryContext, peers: Iterable<string>, report: Report): void {
+  const message: RecoveryMessage = { to: 'recovery', kind: 'update', ...report }
+  const later = context.effects.splice(0)
+  for (const to of peers) context.effects.push({ kind: 'send', to, message })
+  for (const effect of later) context.effects.push(effect)
+}
+
+/** Numbers a step that has changed data. A read stores only ballots, which a room does not even save. */
+export function numberChanges(context: RecoveryContext, before: NodeState, keys: readonly string[]): void {
+  if (context.voting.token === before.voting.token) return
+  if (keys.some(key => context.parts.some(part => part.hasChanged?.(before, context, key)))) saveNext(context, [])
+}
+
+/** Sends the last saved mark, or the loss, to the clients that this step addresses and that lack it. */
+export function informClients(context: RecoveryContext, { recovery: before }: Partial<WithRecovery>): void {
+  const { saved, savedLoss: loss, informed: all } = context.recovery
+  // A client keeps the mark that has stopped this member.
+  const lives = (loss ?? context.recovery.loss) === undefined ? saved.lives.slice(-1) : []
+  const isLossNew = loss !== before?.savedLoss
+  const peers = isLossNew ? Array.from(champEntries(all), ([peer]) => peer) : []
+  if (lives.length === 0 && loss === undefined && !isLossNew) return
+  let informed = saved === before?.saved || loss !== undefined ? all : emptyChamp<string, true>()
+  for (const effect of context.effects) {
+    if (!needsMark(context, effect) || champGet(informed, effect.to)) continue
+    informed = champSet(informed, effect.to, true)
+    peers.push(effect.to)
+  }
+  if (informed !== all) update(context, { informed })
+  if (peers.length > 0) sendFirst(context, peers, { history: { floor: 0, lives }, marks: noMarks, loss })
+}
+
+/** Earlier releases would take the sender for another member. */
+function needsMark({ outbox }: RecoveryContext, effect: NodeEffect): effect is Extract<NodeEffect, { kind: 'send' }> {
+  if (effect.kind !== 'send' || unrelated.includes(effect.message.to)) return false
+  return outbox.contacts.get(effect.to)?.event.hasOutbox === true
+}
+
+/** Forgets what a peer was sent, and a loss that it has reported to this client. */
+export function forgetPeer(context: RecoveryContext, peer: string): void {
+  const { informed } = context.recovery
+  if (champGet(informed, peer)) update(context, { informed: champDelete(informed, peer) })
+  if (!votersOf(context.members).includes(context.self)) setLoss(context, peer, undefined)
+}
+
+/** A client receives the report of its member. */
+export function witness(context: RecoveryContext, from: string, { history, loss }: Report): void {
+  const mark = history.lives.at(-1)
+  setLoss(context, from, loss)
+  if (mark !== undefined) keepMark(context, from, mark)
+}
+
+export function keepMark(context: RecoveryContext, member: string, mark: Mark): void {
+  const { witnessed, isWitnessedDirty } = context.recovery
+  const known = witnessed.get(member)
+  if (known?.life === mark.life && known.count === mark.count) return
+  if (!isWitnessedDirty) setTimer(context, ['recovery', 'save'], saveMs)
+  update(context, { witnessed: new Map(witnessed).set(member, mark), isWitnessedDirty: true })
+}
+
+export function saveWitnessed(context: RecoveryContext): void {
+  const { witnessed: marks, isWitnessedDirty } = context.recovery
+  if (!isWitnessedDirty) return
+  persist(context, witnessedRecord, encodeReport({ history: noWrites, marks, loss: undefined }))
+  update(context, { isWitnessedDirty: false })
+}
+
+/** A client returns a member's mark, before any operation that has waited for the connection. */
+export function returnMark(context: RecoveryContext, member: string): void {
+  const mark = context.recovery.witnessed.get(member)
+  if (mark !== undefined)
+    sendFirst(context, [member], { history: noWrites, marks: new Map([[member, mark]]), loss: undefined })
+}
+
+/** Stops a sole member if it lacks the write that a client returns. Only a client that may change the data is believed. */
+export function checkReturned(
+  context: RecoveryContext,
+  from: string,
+  { marks }: Report,
+  mayChange: () => boolean,
+): void {
+  const { history, loss } = context.recovery
+  const mark = marks.get(context.self)
+  if (mark === undefined || !isAlone(context) || includes(history, mark) || !mayChange()) return
+  update(context, { history: withFloor(history, Math.min(mark.count, countMax)) })
+  if (loss === undefined) lose(context, 'older', from)
+}
+
+/**
+ * Refuses an ask while a sole member has stopped, so that the operation fails at once. Returns false for any other message.
+ *
+ * An ask is dropped until the stop is saved. If another process has the later data, the client then retries with that data.
+ */
+export function refusesAsk(context: RecoveryContext, from: string, message: NodeMessage): boolean {
+  const { loss, savedLoss } = context.recovery
+  const { to, name, key } = message as { readonly to: string; readonly name?: AskName; readonly key?: string }
+  if (loss === undefined || !isAlone(context) || (to !== 'strong' && to !== 'quorum') || !name || !key) return false
+  if (savedLoss !== undefined)
+    send<NodeMessage & { kind: 'refusal'; name: AskName }>(context, from, { to, kind: 'refusal', name })
+  return true
+}
+
+/** Returns true if a peer has the permission to change one of these strong or quorum fields. */
+export function mayChangeAny(changeFilter: ChangeFilter | undefined, from: string, fields: readonly string[]): boolean {
+  return fields.some(
+    field => changeFilter?.({ of: 'strong', from, writers: [from], data: [field], value: {} }, true) === undefined,
+  )
+}
