@@ -60,10 +60,11 @@ function questions(store: StoreContext): Questions {
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
     if (instead !== undefined) return instead()
-    // The registers of one group are permitted as one.
-    const label = plan.agreed.find(({ key }) => key === request.key)?.label ?? request.key
-    const denied = isRead || label === undefined ? undefined : rights.problemOf(label)
-    if (denied !== undefined) return notBegun(denied)
+    // The member decides if only some fields of a group are read-only.
+    const denied = plan.agreed.flatMap(({ key, label }) =>
+      isRead || key !== request.key ? [] : rights.problemOf(label),
+    )
+    if (denied[0] !== undefined && !denied.includes(undefined)) return notBegun(denied[0])
     const isQueued = otherwise === 'queue'
     const { deadline: given, signal } = options
     const startMs = clock.monotonicMs()

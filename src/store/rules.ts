@@ -289,7 +289,7 @@ export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     ...grant,
     read: stored(grant.read),
     write: stored(readable('write', grant, local)),
-    strong: stored(whole(readable('strong', grant, agreed), plan)),
+    strong: stored(whole(readable('strong', grant, agreed), grant.read, plan)),
   }
 }
 
@@ -328,12 +328,12 @@ function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[
   return fields
 }
 
-/** Registers of one group are changed at once, so a permission for one is a permission for all. */
-function whole(fields: Grant['strong'], { agreed }: Plan): Grant['strong'] {
+/** Registers of one group are changed at once, so a permission for one must cover all that the peer can read. */
+function whole(fields: Grant['strong'], read: Grant['read'], { agreed }: Plan): Grant['strong'] {
   if (fields === true) return fields
   for (const { label: name, key } of agreed.filter(place => fields.includes(place.label)))
     for (const other of agreed)
-      invariant(other.key !== key || fields.includes(other.label), 'argument', () => {
+      invariant(other.key !== key || !includes(read, other.label) || fields.includes(other.label), 'argument', () => {
         return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`
       })
   return fields

@@ -107,8 +107,8 @@ describe('a server', () => {
     expect(peers.get('ann')).toMatchObject({ behind: { eventual: 0, causal: 0 }, needsUpgrade: false })
   })
 
-  test('refuses asks for registers with a hidden field, whoever asks, and answers others', () => {
-    link('ann', ['plans', 'price'])
+  test('refuses asks for registers with only hidden fields, whoever asks, and answers others', () => {
+    link('ann', ['plans', 'price', 'stock'])
     const read = (key: string): NodeRequest => ({ kind: 'read', key })
     expect(net.ask('ann', read('safe'))).toMatchObject({ kind: 'ok' })
     expect(net.ask('ann', read('goods'))).toMatchObject({

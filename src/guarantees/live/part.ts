@@ -11,7 +11,7 @@ import { reply, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
 import type { MessageCodec, Part, StepContext } from '../../node/part'
-import { type Groups, hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
+import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import { readText, writeText } from '../../node/wire/blobs'
 
 const kinds = ['watch', 'unwatch', 'changed'] as const
@@ -68,7 +68,7 @@ const codec: MessageCodec<LiveMessage> = {
 /** Makes the part for the keys of strong and quorum fields. */
 export function livePart(keys: readonly string[], groups: Groups): Part<WithLive, LiveMessage, LiveRequest> {
   const mayWatch = (context: Context, from: string, key: string): boolean =>
-    !holdsHidden(groups, key, hiddenFor(context, from)) &&
+    !hidesAll(groups, key, hiddenFor(context, from)) &&
     (keys.includes(key) || (isMember(context, from) && context.live.size < keysMax))
   return {
     name: 'live',

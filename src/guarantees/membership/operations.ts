@@ -15,7 +15,7 @@ import type { RequestEvent } from '../../node/node-event'
 import type { AskName, DeniedMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { Groups } from '../../node/replicated/partial-state'
-import { fieldsIn, hiddenFor, holdsHidden } from '../../node/replicated/partial-state'
+import { fieldsIn, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import type { OperationEffect, OperationEvent } from '../../quorum/operation'
 import { runEffects } from '../../quorum/operation'
 
@@ -118,7 +118,7 @@ export function isHiddenRequest(
   key: string,
   { operation, isRetry }: RequestEvent<unknown>,
 ): boolean {
-  if (!holdsHidden(groups, key, context.partial.denied)) return false
+  if (!hidesAll(groups, key, context.partial.denied)) return false
   const reason = `The server does not let this store read ${namesIn(groups, key)}.`
   reply(context, operation, isRetry ? unknown(operation, reason) : failed(reason))
   return true
@@ -131,7 +131,7 @@ export function isHiddenAsk(
   from: string,
   message: Pick<DeniedMessage, 'to' | 'name'> & { readonly key?: string },
 ): boolean {
-  if (message.key === undefined || !holdsHidden(groups, message.key, hiddenFor(context, from))) return false
+  if (message.key === undefined || !hidesAll(groups, message.key, hiddenFor(context, from))) return false
   note(context, 'ask for a hidden field')
   deny(context, from, message.to, message.name, `This store may not read ${namesIn(groups, message.key)}.`)
   return true

@@ -404,7 +404,8 @@ function promised(state: CasState<RegisterValue>, { name }: QueuedClient): Stron
   const { replica } = operationIdParts(name.operation)
   const { value, version, places, dropped, rows } = state
   const last = rows.at(-1)
-  const shown = rows.filter(row => row === last || row.writer === replica)
+  // The result of another writer may come from a hidden field.
+  const shown = rows.flatMap(row => (row.writer === replica ? row : row === last ? { ...row, result: null } : []))
   return {
     kind: 'promised',
     accepted: ballotOf(places + 1, ''),

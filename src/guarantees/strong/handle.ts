@@ -26,6 +26,7 @@ import type { Strong } from './declaration'
 import type { CopyOptions, CopyRead } from './engine-copies'
 import { isTypeConflict, valueIn, versionsKnownTo, withChange, withValue } from './field-data'
 import { watched } from './handle-warnings'
+import { hiddenProblem } from './hidden-entries'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
 import type { RegisterValue } from './register-value'
@@ -280,7 +281,7 @@ function atOnce<T>(given: T): T {
 /** A field without data has the type that the members declare. */
 function checkUnwritten(context: StoreContext, place: StrongField, data: RegisterValue): void {
   if (context.strong !== undefined || datumIn(data, place.name) !== undefined) return
-  const conflict = conflictWithMembers(context.state(), place)
+  const conflict = hiddenProblem(context.state(), place) ?? conflictWithMembers(context.state(), place)
   if (conflict !== undefined) throw new InvariantError('schema', conflict)
 }
 

@@ -1,15 +1,32 @@
 /**
- * Another schema version may add a field to a group. Then only the content of the register shows that a `read` list hides it.
+ * A `read` list may hide only some fields of a group. The peer can use the others until a hidden one has data, because a register
+ * travels whole. Only its content shows that, also for fields of another schema version.
  */
 
+import { operationIdParts } from '../../core/base/operation-id'
 import { isHidden } from '../../node/field-set'
 import { membersKey } from '../../node/members'
 import type { AskName } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { CasState } from '../../quorum/cas-state'
 import { deny } from '../membership/operations'
+import type { StrongMessage } from './messages'
 import { fieldOfEntry, type RegisterValue } from './register-value'
 import type { StrongContext } from './state'
+
+/** Returns why this store cannot use a field, although it receives the rest of its group. Undefined if it can. */
+export function hiddenProblem({ partial }: NodeState, field: { name: string; label: string }): string | undefined {
+  return isHidden(partial.denied, field.name) ? `The server does not let this store read ${field.label}.` : undefined
+}
+
+/** Returns true if an ask repeats a change that is in the register. Its answer shows no data, and a denial would report it as failed. */
+export function isRepeatedChange({ strong }: StrongContext, message: StrongMessage): boolean {
+  if (!('ask' in message) || message.ask.kind !== 'accept') return false
+  const { replica, number } = operationIdParts(message.name.operation)
+  const rows = strong.acceptors.get(message.key)?.value?.rows ?? []
+  return rows.some(row => row.writer === replica && row.number === number)
+}
 
 /** Denies an ask and returns true if a state holds a field that the peer may not read. */
 export function deniesHidden(
@@ -21,6 +38,6 @@ export function deniesHidden(
   const hidden = hiddenFor(context, peer)
   if (hidden.length === 0 || key === membersKey) return false
   if (!Object.keys(state?.value ?? {}).some(entry => isHidden(hidden, fieldOfEntry(entry)))) return false
-  deny(context, peer, 'strong', name, 'This store may not read a field that another schema version has in this group.')
+  deny(context, peer, 'strong', name, 'This store may not read a field that has data in this group.')
   return true
 }

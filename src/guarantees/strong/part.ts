@@ -18,7 +18,7 @@ import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
 import { strongCodec } from './codec'
 import { lookAtRelays } from './forward'
-import { deniesHidden } from './hidden-entries'
+import { deniesHidden, isRepeatedChange } from './hidden-entries'
 import type { StrongMessage, StrongRequest } from './messages'
 import { emptyStrong, endStrong, proxyLost, requestStrong, strongInNewEpoch, strongTimer } from './proposer'
 import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
@@ -60,9 +60,10 @@ export function agreedPart(
     },
     cancel: endStrong,
     message(context, from, message) {
-      if (isHiddenAsk(context, groups, from, message)) return
-      if ('key' in message && deniesHidden(context, from, message, context.strong.acceptors.get(message.key)?.value))
-        return
+      if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
+        if (isHiddenAsk(context, groups, from, message)) return
+        if (deniesHidden(context, from, message, context.strong.acceptors.get(message.key)?.value)) return
+      }
       if (servesClient(context, settings, from, message)) return
       if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
     },

@@ -385,9 +385,14 @@ function offered(context: StrongContext, from: string, name: AskName): void {
 
 /** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has made it already. */
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
-  const { isSent, round } = run.state
+  const { isSent, round, phase } = run.state
   take(context, run)
-  conclude(context, run, isSent && round.yes.length > 0 ? unknown(run.id, reason) : failed(reason))
+  // A denied retry has not seen whether the earlier attempt was made.
+  conclude(
+    context,
+    run,
+    isSent && (round.yes.length > 0 || phase === 'prepare') ? unknown(run.id, reason) : failed(reason),
+  )
 }
 
 /** A timer of an operation, perhaps one that is over. */

@@ -20,7 +20,7 @@ import { leaveWriters, takeOver } from './handover'
 import { decodeLacks, lacksRecord } from './lacks'
 import { type Edit, edit, join } from './local-changes'
 import { memoryFor } from './memory-limits'
-import { copyFor, emptyPartial, hiddenFor, holdsHidden } from './partial-state'
+import { copyFor, emptyPartial, hiddenFor, hidesAll } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
 
@@ -36,7 +36,7 @@ export function permittedEffects(context: StepContext, { groups }: Replicated): 
   return effects.filter(
     effect =>
       effect.kind !== 'send' ||
-      !('key' in effect.message && holdsHidden(groups, effect.message.key, hiddenFor(context, effect.to))),
+      !('key' in effect.message && hidesAll(groups, effect.message.key, hiddenFor(context, effect.to))),
   )
 }
 

@@ -105,9 +105,9 @@ export function lacksOf(node: Pick<OfNode, 'partial'>, settings: OfClass): Field
 /** The fields of registers whose name is not that of a field. */
 export type Groups = { readonly [key: string]: readonly string[] }
 
-/** Whether a register holds a field of a list. Its data are read and changed together. */
-export function holdsHidden(groups: Groups, key: string, hidden: readonly string[]): boolean {
-  return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).some(name => isHidden(hidden, name))
+/** Returns true if a list hides every field of a register. If it hides only some, the content decides (`strong/hidden-entries.ts`). */
+export function hidesAll(groups: Groups, key: string, hidden: readonly string[]): boolean {
+  return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).every(name => isHidden(hidden, name))
 }
 
 /** The state with some parts changed. */

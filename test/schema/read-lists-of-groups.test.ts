@@ -1,0 +1,87 @@
+// A `read` list that names only some fields of a strong group.
+
+import { lwwMap, register, strong } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import type { Permissions, StoreOptions } from 'meldkit/store'
+import { describe, expect, test } from 'vitest'
+import { address } from './servers'
+import { withVersions } from './support'
+
+const group = { group: 'till' }
+const shown = { stock: strong(register(10), group), seats: strong(lwwMap<string>(), group) }
+const all = { audit: strong(register(''), group), ...shown, buyers: strong(lwwMap<string>(), group) }
+const read = ['stock', 'seats']
+const restricting = (permissions: Permissions): StoreOptions => ({
+  authorize: (_, { name }) => name === 'admin' || permissions,
+})
+const deadline = '3s'
+const [ok, failed] = [{ kind: 'ok' }, { kind: 'failed', reason: expect.stringMatching(/not (let this store )?read/) }]
+
+describe.each([
+  ['does not declare', shown, { read, strong: read }],
+  ['declares', all, { read, strong: read }],
+  ['declares, with strong: true', all, { read, strong: true }],
+] as const)('if the server %s the hidden fields', (_, serverSchema, permissions) => {
+  test.each(['audit', 'buyers'])(
+    'a client uses the others until %s has data, and never gets or writes a hidden one',
+    withVersions(async ({ start, pass, wait }, field) => {
+      const [net, members] = [address(), ['server']]
+      await start(serverSchema, 'server', { members, peers: [net.listen()], ...restricting(permissions) })
+      const admin = await start(all, 'admin', { peers: [net.dial('admin')] })
+      const ann = await start(all, 'ann', { peers: [net.dial('ann')] })
+      await pass(100)
+      const ends = [ann.stock, ann.seats, ann.audit, ann.buyers].map(handle => handle.subscribe(() => {}))
+      const sell = async () => [
+        await wait(ann.stock.update(left => left - 1, { deadline })),
+        await wait(ann.seats.change(seats => seats.set('A1', 'sold'), { deadline })),
+      ]
+      const look = async () => [await wait(ann.audit.read({ deadline })), await wait(ann.buyers.read({ deadline }))]
+      expect(await sell()).toMatchObject([ok, ok])
+      expect(await look()).toMatchObject([failed, failed])
+      const writes = [
+        await wait(ann.audit.update(() => 'forged', { deadline })),
+        await wait(ann.buyers.change(buyers => buyers.set('A1', 'forged'), { deadline })),
+        await wait(ann.update(['stock', 'audit'], () => ({ stock: 0, audit: 'forged' }), { deadline })),
+      ]
+      expect(writes.map(({ kind }) => kind)).toEqual(['failed', 'failed', 'failed'])
+      // A result is kept in the register, although the field has no data.
+      expect(await wait(admin.buyers.change(() => 'HIDDEN'))).toMatchObject(ok)
+      expect(await wait(ann.stock.read({ deadline }))).toMatchObject({ value: 9 })
+      await pass(2000)
+      expect([ann.stock.value, ann.audit.value.kind]).toEqual([{ kind: 'current', value: 9 }, 'pending'])
+      expect(await wait(admin.audit.read())).toMatchObject({ value: '' })
+      expect(await wait(admin.buyers.read())).toMatchObject({ value: { size: 0 } })
+
+      if (field === 'audit') await wait(admin.audit.update(() => 'HIDDEN'))
+      else await wait(admin.buyers.change(buyers => buyers.set('HIDDEN', 'HIDDEN')))
+      await pass(2000)
+      expect(ann.stock.value).toMatchObject({ kind: 'stale', value: 9 })
+      expect([...(await sell()), ...(await look())]).toMatchObject([failed, failed, failed, failed])
+      expect(net.received['']).toContain('HIDDEN')
+      expect(net.received.ann).not.toContain('HIDDEN')
+      for (const end of ends) end()
+    }),
+  )
+})
+
+test(
+  'a change whose answer was lost is not reported as failed once its group is blocked',
+  withVersions(async ({ start, pass, wait }) => {
+    const [net, storage] = [address(), memoryStorage()]
+    const options = { members: ['server'], storage, peers: [net.listen()], ...restricting({ read, strong: true }) }
+    const server = await start(all, 'server', options)
+    const ann = await start(all, 'ann', { peers: [net.dial('ann')] })
+    await pass(100)
+    const sell = () => ann.stock.update(left => left - 1, { deadline: '10s' })
+    await wait(sell())
+    storage.hold()
+    const sale = sell()
+    await pass(20)
+    net.cut('ann')
+    storage.release()
+    await wait(server.audit.update(() => 'HIDDEN'))
+    await pass(100)
+    net.heal('ann')
+    expect([await wait(sale), await wait(server.stock.read())]).toMatchObject([{ kind: 'ok', value: 8 }, { value: 8 }])
+  }),
+)
