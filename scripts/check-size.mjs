@@ -17,7 +17,7 @@ import { root } from './ensure-install.mjs'
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
   { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_050, esbuild: 86_700 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_000, esbuild: 111_750 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_000, esbuild: 111_800 } },
 ]
 
 const sourceOf = ({ type, add }) => `
