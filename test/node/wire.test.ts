@@ -22,6 +22,8 @@ const ballot = { counter: 9, proposer: 'ann 5 1' }
 const slot = { writer: 'ann', stamp: 0xbffffffffffff, beat: 7, ageMs: 0, content: { x: 1, y: [null] } }
 const weak = { to: 'weak', session: 2 ** 53 - 1, by: 6, number: 1, spare: [], need: [], news: [] } as const
 
+const terms = { outline: 'lwwMap', read: 1, write: 'all' } as const
+
 const messages: readonly NodeMessage[] = [
   { to: 'eventual', sync: { kind: 'hello', session: 5, heard: undefined, seen: emptyContext(), saved, epoch: 0 } },
   { to: 'causal', sync: { kind: 'hello', session: 2 ** 53 - 1, heard: 8, seen, saved, epoch: 3 } },
@@ -55,6 +57,12 @@ const messages: readonly NodeMessage[] = [
   { to: 'members', epoch: 7 },
   { to: 'quorum', kind: 'read', name, epoch: 3, key: 'votes' },
   { to: 'quorum', kind: 'write', name, epoch: 3, key: 'votes', copy: bytes },
+  { to: 'quorum', kind: 'read', name, epoch: 3, key: 'seats', known: [0] },
+  { to: 'quorum', kind: 'read', name, epoch: 3, key: 'seats', known: [7, 2 ** 52 - 1], terms },
+  { to: 'quorum', kind: 'repair', name, epoch: 3, key: 'seats', base: 7, copies: [bytes, bytes] },
+  { to: 'quorum', kind: 'repair', name, epoch: 3, key: 'seats', base: 7, copies: [], terms },
+  { to: 'quorum', kind: 'changes', name, key: 'seats', hash: 2 ** 52 - 1, isWhole: false, copies: [bytes, bytes] },
+  { to: 'quorum', kind: 'changes', name, key: 'seats', hash: 0, isWhole: true, copies: [] },
   { to: 'quorum', kind: 'found', name, copy: bytes },
   { to: 'quorum', kind: 'nothing', name },
   { to: 'quorum', kind: 'stored', name },

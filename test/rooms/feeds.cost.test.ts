@@ -1,7 +1,7 @@
 // A change costs a feed the same in a small and a large room. `test/servers/rooms-feed.test.ts` has 100,000 rows.
 
 import { EventEmitter } from 'node:events'
-import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, struct } from 'meldkit'
+import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, quorum, struct } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { expect, test } from 'vitest'
 import { stepsOfAsync } from '../support/steps'
@@ -10,6 +10,7 @@ const schema = {
   numbers: eventual(lwwMap<number>()),
   cards: causal(orMap(struct({ title: lwwRegister('') }))),
   tags: eventual(addWinsSet<string>()),
+  seats: quorum(lwwMap<number>()),
 }
 
 async function stepsPerChange(size: number): Promise<number> {
@@ -18,7 +19,7 @@ async function stepsPerChange(size: number): Promise<number> {
     server: new EventEmitter(),
     feeds: {
       copy: {
-        fields: ['numbers', 'cards', 'tags'],
+        fields: ['numbers', 'cards', 'tags', 'seats'],
         position: () => position,
         apply({ to, rows }) {
           position = to
@@ -29,7 +30,7 @@ async function stepsPerChange(size: number): Promise<number> {
   })
   const room = await server.open('a')
   async function write(keys: readonly string[]): Promise<void> {
-    let missing = 3 * keys.length
+    let missing = 4 * keys.length
     await new Promise<void>(resolve => {
       delivered = count => {
         missing -= count
@@ -37,6 +38,7 @@ async function stepsPerChange(size: number): Promise<number> {
       }
       room.numbers.change(numbers => keys.map(key => numbers.set(key, 1)))
       room.cards.change(cards => keys.map(key => cards.at(key).title.set(key)))
+      void room.seats.change(seats => keys.map(key => seats.set(key, 1)))
       room.tags.change(tags => keys.map(key => tags.add(key)))
     })
   }

@@ -9,10 +9,25 @@ import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { checked, opened, readText, writeText } from '../../node/wire/blobs'
+import { checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
 import { isQuorumSize, type QuorumSize } from './declaration'
 
-const kinds = ['read', 'write', 'found', 'nothing', 'stored', 'refusal'] as const
+/** The forms of messages by number. Earlier releases know the first eight. */
+const forms = [
+  ['read'],
+  ['write'],
+  ['found'],
+  ['nothing'],
+  ['stored'],
+  ['refusal'],
+  ['read', 'terms'],
+  ['write', 'terms'],
+  ['read', 'known'],
+  ['read', 'terms', 'known'],
+  ['repair'],
+  ['repair', 'terms'],
+  ['changes'],
+] as const
 
 /** What a member must know to keep a field that its schema lacks. */
 export interface FieldTerms {
@@ -35,6 +50,7 @@ export const recordPrefix = 'quorum/'
 /** Tell the records of copies, without and with terms, from all others. */
 const copyMark = 0x53a3
 const hostedMark = 0x53a4
+const logMark = 0x53c1
 
 /** Returns the record of a copy. Only that of a hosted field has terms. */
 export function encodeRecord(copy: Uint8Array, terms: FieldTerms | undefined): Uint8Array {
@@ -54,6 +70,27 @@ export function decodeRecord(bytes: Uint8Array): { readonly copy: Uint8Array; re
   }
 }
 
+function writeCopies(to: BlobWriter, copies: readonly Uint8Array[]): void {
+  to.head.uint(copies.length)
+  for (const copy of copies) to.blob(copy)
+}
+
+function readCopies(from: BlobReader): readonly Uint8Array[] {
+  const copies: Uint8Array[] = []
+  for (let left = from.head.uint(); left > 0; left--) {
+    const copy = from.blob()
+    copies.push(copy.length > 0 ? copy : from.head.refuse('a change', 'no bytes'))
+  }
+  return copies
+}
+
+/** Returns the record of some changes of a map or set. */
+export const encodeLog = (changes: readonly Uint8Array[]): Uint8Array =>
+  checked(logMark, to => writeCopies(to, changes))
+
+/** Throws `DecodeError`. */
+export const decodeLog = (bytes: Uint8Array): readonly Uint8Array[] => opened(bytes, logMark, readCopies)
+
 function writeQuorum(to: BlobWriter, message: QuorumMessage): void {
   const { kind, name } = message
   // A denial has a protocol number of its own (`wire.ts`).
@@ -63,28 +100,40 @@ function writeQuorum(to: BlobWriter, message: QuorumMessage): void {
     return
   }
   const terms = 'terms' in message ? message.terms : undefined
-  // Asks with terms have the two numbers after all kinds.
-  to.head.uint(kinds.indexOf(kind) + (terms ? kinds.length : 0))
+  const known = 'known' in message ? message.known : undefined
+  const form = [kind, ...(terms ? ['terms'] : []), ...(known ? ['known'] : [])].join()
+  to.head.uint(forms.findIndex(each => each.join() === form))
   if (terms) writeTerms(to, terms)
   writeName(to, name)
-  if (kind === 'read' || kind === 'write') {
-    to.head.uint(message.epoch)
-    writeText(to, message.key)
-  }
-  if (kind === 'write' || kind === 'found') to.blob(message.copy)
+  if ('epoch' in message) to.head.uint(message.epoch)
+  if ('key' in message) writeText(to, message.key)
+  if (known) for (const number of [known.length - 1, ...known]) to.head.uint(number)
+  if (kind === 'repair') to.head.uint(message.base)
+  if (kind === 'changes') for (const number of [message.hash, Number(message.isWhole)]) to.head.uint(number)
+  if ('copy' in message) to.blob(message.copy)
+  if ('copies' in message) writeCopies(to, message.copies)
 }
 
 function readQuorum(from: BlobReader, _: unknown, numbered: string | undefined): QuorumMessage {
   if (numbered === 'denied') return { to: 'quorum', kind: numbered, name: readName(from), reason: readText(from) }
   const { head } = from
   const number = head.uint()
-  const terms = number === kinds.length || number === kinds.length + 1 ? readTerms(from) : undefined
-  const kind = kinds[terms ? number - kinds.length : number] ?? head.refuse('a kind of message of quorum data', number)
+  const [kind, ...parts] = forms[number] ?? head.refuse('a kind of message of quorum data', number)
+  const has = (part: string): boolean => parts.some(each => each === part)
+  const terms = has('terms') ? readTerms(from) : undefined
   const name = readName(from)
   if (kind === 'found') return { to: 'quorum', kind, name, copy: from.blob() }
-  if (kind !== 'read' && kind !== 'write') return { to: 'quorum', kind, name }
+  if (kind === 'changes') {
+    const [key, hash, isWhole] = [readText(from), head.uint(), readFlag(from)]
+    return { to: 'quorum', kind, name, key, hash, isWhole, copies: readCopies(from) }
+  }
+  if (kind !== 'read' && kind !== 'write' && kind !== 'repair') return { to: 'quorum', kind, name }
   const ask: Ask = { to: 'quorum', name, epoch: head.uint(), key: readText(from), ...(terms && { terms }) }
-  return kind === 'read' ? { ...ask, kind } : { ...ask, kind, copy: from.blob() }
+  if (kind === 'repair') return { ...ask, kind, base: head.uint(), copies: readCopies(from) }
+  if (kind === 'write') return { ...ask, kind, copy: from.blob() }
+  return has('known')
+    ? { ...ask, kind, known: readFlag(from) ? [head.uint(), head.uint()] : [head.uint()] }
+    : { ...ask, kind }
 }
 
 interface Ask {
@@ -96,11 +145,34 @@ interface Ask {
 }
 
 /** Asks for a copy, or brings one. It counts in its epoch alone. */
-export type CopyAsk = Ask & ({ readonly kind: 'read' } | { readonly kind: 'write'; readonly copy: Uint8Array })
+export type CopyAsk = Ask &
+  /** `known` has the hashes of one or two versions of a map or set that the reader has. */
+  (
+    | { readonly kind: 'read'; readonly known?: readonly number[] | undefined }
+    | { readonly kind: 'write'; readonly copy: Uint8Array }
+    /** Brings all that the version with the hash `base` lacks. */
+    | { readonly kind: 'repair'; readonly base: number; readonly copies: readonly Uint8Array[] }
+  )
+
+/**
+ * Answers a read with `known` versions: the changes since one of them, or else the whole copy. It names its field, so
+ * that it is useful when it is late.
+ */
+export interface ChangesMessage {
+  readonly to: 'quorum'
+  readonly kind: 'changes'
+  readonly name: AskName
+  readonly key: string
+  /** The hash of the member's version. */
+  readonly hash: number
+  readonly isWhole: boolean
+  readonly copies: readonly Uint8Array[]
+}
 
 /** A message of quorum data. */
 export type QuorumMessage =
   | CopyAsk
+  | ChangesMessage
   | { readonly to: 'quorum'; readonly kind: 'found'; readonly name: AskName; readonly copy: Uint8Array }
   /** `nothing`: nothing was found. `refusal`: the ask was not looked at and never will be. */
   | { readonly to: 'quorum'; readonly kind: 'nothing' | 'stored' | 'refusal'; readonly name: AskName }
@@ -111,7 +183,8 @@ export const quorumCodec: MessageCodec<QuorumMessage> = {
   write: writeQuorum,
   read: readQuorum,
   forEarlier(message) {
-    if ('copy' in message && message.copy[0] === 0) return undefined
+    if ('copies' in message || ('copy' in message && message.copy[0] === 0)) return undefined
+    if (message.kind === 'read') return { ...message, terms: undefined, known: undefined }
     return 'terms' in message ? { ...message, terms: undefined } : message
   },
 }

@@ -33,13 +33,16 @@ import {
   withRun,
 } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, recordAsk } from '../membership/round-trips'
+import { addWritten } from './cache'
 import type { CopyAsk } from './codec'
 import type { Copy, Made, QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
-import { datumOf, termsFor } from './hosted'
+import type { Rows } from './history'
+import { datumOf } from './hosted'
 import { quorumProblem, quorumsAmong, sizeAmong } from './level'
 import { answerFound } from './proxy'
 import type { QuorumSettings } from './replica'
+import { askFor, heldIn, joinFor } from './rounds'
 import type { QuorumAsked, QuorumContext, QuorumData, QuorumRequest, QuorumRun, QuorumWork } from './state'
 
 /** The longest pause between two rounds of an operation that is asked until it is answered. */
@@ -97,13 +100,14 @@ export function beginBeside(
 export function begin(context: QuorumContext, data: QuorumData, between: Between): void {
   const { members, moment, quorum } = context
   const { id, key, work, made } = between
-  const { declared, copies } = datumOf(context, data, key)
+  const datum = datumOf(context, data, key)
+  const { declared } = datum
   const problem = context.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
   if (problem !== undefined) {
     finish(context, data, between, failed(problem))
     return
   }
-  const about = { id, key, plan: planAmong(context, declared, work), join: copies.join }
+  const about = { id, key, plan: planAmong(context, declared, work), join: joinFor(datum, made) }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
   const attempt = newAttempt(context, quorum.rounds)
   const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
@@ -115,20 +119,14 @@ export function begin(context: QuorumContext, data: QuorumData, between: Between
 export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, event: QuorumEvent<Copy>): void {
   const datum = datumOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
-  const { epoch, key } = run
   const next = { ...run, state }
   context.quorum = { ...context.quorum, running: withRun(context.quorum.running, next) }
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
       recordAsk(context, to, name)
-      const terms = termsFor(context, to, key, datum)
-      const read: CopyAsk = { to: 'quorum', kind: 'read', name, epoch, key, ...(terms && { terms }) }
-      send<CopyAsk>(
-        context,
-        to,
-        ask.kind === 'read' ? read : { ...read, kind: 'write', copy: datum.copies.encode(ask.versioned) },
-      )
+      const message = askFor(context, datum, run, to, name, ask)
+      if (message !== undefined) send<CopyAsk>(context, to, message)
     },
     done: outcome => ended(context, data, next, outcome),
   })
@@ -197,19 +195,23 @@ function found(
   outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
 ): void {
   const { key, work, made } = run
-  const { copies } = datumOf(context, data, key)
-  const { kind: _, value: copy, ...answers } = outcome
+  const datum = datumOf(context, data, key)
+  const { copies } = datum
+  const { kind: _, value, ...answers } = outcome
+  const held = heldIn(datum, made, value)
+  const { copy } = held
   if (work.kind === 'transfer') {
     context.voting = votingWith(context.voting, { transferred: [...context.voting.transferred, key] })
     return
   }
   if (work.kind === 'proxy') {
-    answerFound(context, copies, work, copy)
+    answerFound(context, key, datum, work, held)
     return
   }
+  if (made !== undefined) addWritten(context, key, datum.declared.type, made.copy as Rows, outcome.by ?? [])
   if (made !== undefined || work.recipe === undefined) {
-    const value = made === undefined ? copies.shown(copy) : made.shown
-    finish(context, data, run, ok({ kind: 'shown', value }, answers))
+    const shown = made === undefined ? copies.shown(copy) : made.shown
+    finish(context, data, run, ok({ kind: 'shown', value: shown }, answers))
     return
   }
   let next: Made | 'nothing' | 'forgotten'

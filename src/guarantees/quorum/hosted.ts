@@ -5,15 +5,15 @@
  */
 
 import { isWellFormed } from '../../core/clock/replica-id'
-import { champGet, champSet } from '../../core/collections/champ'
+import { champDelete, champGet } from '../../core/collections/champ'
 import { membersKey, votersOf } from '../../node/members'
-import { schemasOf } from '../../node/schema/state'
 import { outlineOf } from '../../types/layout'
 import { layoutAt } from '../membership/field-types'
 import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
 import { copiesOf, ifReadable } from './copy'
 import { sizeAmong } from './level'
-import type { QuorumContext, QuorumData, QuorumDatum } from './state'
+import { loadCopy, logMark } from './records'
+import type { FieldRecords, QuorumContext, QuorumData, QuorumDatum } from './state'
 
 const hostedMax = 1024
 
@@ -41,14 +41,17 @@ export function hostedFor(context: QuorumContext, from: string, { key, terms }: 
   if (terms === undefined || !votersOf(members).includes(from)) return undefined
   // Its transfer would block the removal of a dead member, even after the field has left all schemas.
   if (sizeAmong(terms.read, members.members) > sizeAmong('majority', members.members)) return undefined
-  const isKey = key !== membersKey && key.length <= 256 && isWellFormed(key)
+  const isKey = key !== membersKey && !key.startsWith(logMark) && key.length <= 256 && isWellFormed(key)
   return isKey && !context.damaged.includes(recordPrefix + key) ? host(context, key, terms) : undefined
 }
 
-/** Keeps a record that the schema lacks. One without terms stays unread until a member asks for it. */
-export function loadUndeclared(context: QuorumContext, key: string, record: Uint8Array): void {
-  context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, record) }
-  const terms = ifReadable(() => decodeRecord(record).terms)
+/**
+ * Keeps the records of a field that the schema lacks. Without terms they stay unread until a member asks for the field.
+ */
+export function loadUndeclared(context: QuorumContext, key: string, records: FieldRecords): void {
+  context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, records) }
+  const snapshot = records.get(recordPrefix + key)
+  const terms = snapshot && ifReadable(() => decodeRecord(snapshot).terms)
   if (terms !== undefined) host(context, key, terms)
 }
 
@@ -60,16 +63,15 @@ function host(context: QuorumContext, key: string, { outline, read, write }: Fie
   const isSameType = known?.declared.type === type
   if (isSameType && known.declared.read === read && known.declared.write === write) return known
   if (!isSameType && champGet(quorum.replica.copies, key) !== undefined) return undefined
-  const copies = copiesOf(type, true)
-  const record = quorum.unread.get(key)
-  const copy = record && ifReadable(() => copies.decode(decodeRecord(record).copy, {}, schemasOf(context)))
-  if (record !== undefined && copy === undefined) return undefined
   const declared = { guarantee: 'quorum', type, read, write, repair: 'background', otherwise: 'fail' } as const
+  const datum = { declared, copies: copiesOf(type, true) }
+  const records = quorum.unread.get(key)
+  if (records !== undefined && loadCopy(context, key, datum, records) !== undefined) return undefined
   context.quorum = {
-    ...quorum,
-    hosted: new Map(quorum.hosted).set(key, { declared, copies }),
+    ...context.quorum,
+    hosted: new Map(quorum.hosted).set(key, datum),
     unread: new Map([...quorum.unread].filter(([other]) => other !== key)),
-    replica: copy ? { ...quorum.replica, copies: champSet(quorum.replica.copies, key, copy) } : quorum.replica,
+    caches: isSameType ? quorum.caches : champDelete(quorum.caches, key),
   }
-  return { declared, copies }
+  return datum
 }

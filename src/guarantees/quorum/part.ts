@@ -5,28 +5,30 @@
 import { invariant, show } from '../../core/base/error'
 import { failed } from '../../core/base/outcome'
 import { champGet } from '../../core/collections/champ'
+import { note } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeOptions } from '../../node/node-state'
 import { heldLimits } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
-import { schemasOf } from '../../node/schema/state'
 import { isSameAsk } from '../../node/wire/ask-name'
-import type { QuorumAnswer } from '../../quorum/quorum-ask'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import type { RunTimer } from '../membership/operations'
-import { abortOutdated, answeredRun, dropDamaged, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
+import { abortOutdated, answeredRun, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
 import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
+import { forgetAnswers, isAnswered } from './answers'
+import { dropFormerMembers } from './cache'
 import type { QuorumMessage } from './codec'
-import { quorumCodec, recordPrefix } from './codec'
+import { quorumCodec } from './codec'
 import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
-import type { Copy } from './copy'
 import { copiesOf } from './copy'
 import type { Quorum } from './declaration'
 import { datumOf } from './hosted'
 import { proxyWorkFor } from './proxy'
-import { askedForCopy, isOtherType, loadCopies, type QuorumSettings, understood } from './replica'
+import { logMark } from './records'
+import { askedForCopy, dropDamagedCopies, isOtherType, loadCopies, type QuorumSettings, understood } from './replica'
+import { answerOf, receiveChanges } from './rounds'
 import type { QuorumContext, QuorumProxyWork, QuorumRequest, QuorumRun, WithQuorum } from './state'
 import { emptyQuorumData } from './state'
 
@@ -44,6 +46,9 @@ export function quorumPart(
   const twice = keys.find(key => key === membersKey || Object.hasOwn(groups, key))
   invariant(twice === undefined, 'argument', () => {
     return `Node: the key ${show(twice)} of a quorum field is already used by the members or a strong field. Rename the field.`
+  })
+  invariant(!keys.some(key => key.startsWith(logMark)), 'argument', () => {
+    return `Node: the key of a quorum field cannot start with ${show(logMark)}. Rename the field.`
   })
   const data = new Map(
     Object.entries(fields).map(([key, declared]) => [key, { declared, copies: copiesOf(declared.type) }]),
@@ -63,15 +68,23 @@ export function quorumPart(
     message(context, from, message) {
       if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
     },
-    connected: recordConnected,
-    disconnected: recordDisconnected,
+    connected(context, event) {
+      forgetAnswers(context, event.peer)
+      recordConnected(context, event)
+    },
+    disconnected(context, peer) {
+      forgetAnswers(context, peer)
+      recordDisconnected(context, peer)
+    },
     timer: (context, timer) => quorumTimer(context, settings, timer),
-    epochChanged: context =>
-      abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event)),
+    epochChanged(context) {
+      for (const [key, { declared }] of [...data, ...context.quorum.hosted])
+        dropFormerMembers(context, key, declared.type)
+      abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event))
+    },
     votesLost(context) {
-      context.quorum = { ...context.quorum, lost: dropDamaged(context, recordPrefix, context.quorum.lost) }
-      for (const { attempt, made } of context.quorum.running)
-        if (made === undefined) quorumTimer(context, settings, ['quorum', 'run', attempt, 'pause'])
+      dropDamagedCopies(context)
+      readAgain(context, settings, context.quorum.running)
     },
     transfers: {
       keys,
@@ -93,7 +106,8 @@ export function quorumPart(
 
 /** A message of quorum data came, perhaps from this node itself. */
 function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
-  if (message.kind === 'read' || message.kind === 'write') {
+  if (message.kind === 'read' && isAnswered(context, from, message)) return
+  if (message.kind === 'read' || message.kind === 'write' || message.kind === 'repair') {
     const work = proxyWorkFor(context, settings, from, message)
     if (work === undefined) askedForCopy(context, settings, from, message)
     else if (work !== 'answered') look(context, settings, message.key, work)
@@ -101,7 +115,15 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
   }
   if (votersOf(context.members).includes(from)) recordAnswer(context, from, message.name)
   const run = answeredRun(context, context.quorum.running, message.name)
-  if (run === undefined) return
+  if (run === undefined) {
+    // A member that is always the last to answer would otherwise send more each time.
+    if (
+      message.kind === 'changes' &&
+      understood(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
+    )
+      readFieldAgain(context, settings, message.key)
+    return
+  }
   const came = { from, call: message.name.call, ...context.moment }
   // What a read brings back to members it need not: they look for themselves.
   const isRepair = run.made === undefined && run.state.phase === 'store'
@@ -120,7 +142,9 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
       throw error
     }
   })
-  if (answer === undefined) step(context, settings.data, next, { kind: 'failure', isCertain: true, ...came })
+  if (answer === 'outdated') note(context, 'outdated changes dropped')
+  else if (answer === 'reset') readFieldAgain(context, settings, run.key)
+  else if (answer === undefined) step(context, settings.data, next, { kind: 'failure', isCertain: true, ...came })
   else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
 }
 
@@ -145,22 +169,19 @@ function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun
   finish(context, data, { ...run, mayHold }, failed(reason))
 }
 
-/** Undefined for a refusal. Throws what a copy throws that does not decode. */
-function answerOf(
-  context: QuorumContext,
-  { data, limits }: QuorumSettings,
-  from: string,
-  { key, epoch }: QuorumRun,
-  message: Extract<QuorumMessage, { kind: 'found' | 'nothing' | 'stored' | 'refusal' | 'denied' }>,
-): QuorumAnswer<Copy> | undefined {
-  if (message.kind === 'refusal' || message.kind === 'denied') return undefined
-  if (message.kind === 'stored') return { kind: 'stored', epoch, durability: 'durable' }
-  const { copies } = datumOf(context, data, key)
-  return {
-    kind: 'found',
-    epoch,
-    found: message.kind === 'found' ? copies.decode(message.copy, limits, schemasOf(context, from)) : undefined,
-  }
+/** Starts the reads among these runs again, because answers that they have counted are void. */
+function readAgain(context: QuorumContext, settings: QuorumSettings, runs: readonly QuorumRun[]): void {
+  for (const { attempt, made } of runs)
+    if (made === undefined) quorumTimer(context, settings, ['quorum', 'run', attempt, 'pause'])
+}
+
+function readFieldAgain(context: QuorumContext, settings: QuorumSettings, key: string): void {
+  note(context, 'quorum cache reset')
+  readAgain(
+    context,
+    settings,
+    context.quorum.running.filter(run => run.key === key),
+  )
 }
 
 /** A timer of a round, perhaps one that is over. */

@@ -5,16 +5,16 @@
  * member looks itself whether the others hold it. It finds it, since it has told such a peer only what enough members hold.
  */
 
-import { champGet } from '../../core/collections/champ'
 import { shownBy } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
-import { schemasOf } from '../../node/schema/state'
 import { deny, rejectedBy } from '../membership/operations'
+import { answerTo } from './answers'
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
-import { type QuorumSettings, understood } from './replica'
-import type { QuorumContext, QuorumProxyWork } from './state'
+import { type Held, heldBy, heldWith } from './records'
+import { hasBase, offeredIn, type QuorumSettings, understood } from './replica'
+import type { QuorumContext, QuorumDatum, QuorumProxyWork } from './state'
 
 /** The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it needs none. */
 export function proxyWorkFor(
@@ -31,26 +31,32 @@ export function proxyWorkFor(
   if (epoch !== members.epoch || !voters.includes(self) || quorum.lost.includes(key)) return undefined
   const { copies, declared } = datum
   const isAwaited = declared.repair === 'awaited'
-  if (ask.kind === 'read') return isAwaited ? { kind: 'proxy', from, name, offered: undefined } : undefined
-  const copy = understood(context, from, () => copies.decode(ask.copy, limits, schemasOf(context, from)))
-  const held = champGet(quorum.replica.copies, key)
-  if (copy === undefined || holds(copies, held, copy)) return undefined
-  if (copies.isMadeUp(held, copy)) {
+  const work = { kind: 'proxy', from, name, known: 'known' in ask ? ask.known : undefined, offered: undefined } as const
+  if (ask.kind === 'read') return isAwaited ? work : undefined
+  const offered = understood(context, from, () => offeredIn(context, limits, from, copies, ask))
+  if (offered === undefined) return undefined
+  const held = heldBy(context, key)
+  // The peer knows the versions that this member has read for it. The member's own copy may never have been one of
+  // them.
+  if (isAwaited && !hasBase(held, ask))
+    return { ...work, offered: { copies: offered, reason: rejectedBy(self, [key], 'No quorum holds it.') } }
+  if (holds(copies, held.copy, offered)) return undefined
+  if (offered.some(copy => copies.isMadeUp(held.copy, copy))) {
     send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
     return 'answered'
   }
-  const value = shownBy([key], () => copies.shown(held === undefined ? copy : copies.join(held, copy)))
+  const value = shownBy([key], () => copies.shown(heldWith(datum, held, offered).copy))
   const why = changeFilter({
     of: 'quorum',
     from,
     writers: [from],
     data: [key],
     value,
-    before: () => copies.shown(held),
+    before: () => copies.shown(held.copy),
   })
   if (why === undefined) return undefined
   const reason = rejectedBy(self, [key], why)
-  if (isAwaited) return { kind: 'proxy', from, name, offered: { copy, reason } }
+  if (isAwaited) return { ...work, offered: { copies: offered, reason } }
   note(context, 'quorum change rejected')
   deny(context, from, 'quorum', name, reason)
   return 'answered'
@@ -59,16 +65,17 @@ export function proxyWorkFor(
 /** Answers a peer after a read for it: what enough members hold, or whether they hold what it has offered. */
 export function answerFound(
   context: QuorumContext,
-  copies: Copies,
-  { from, name, offered }: QuorumProxyWork,
-  found: Copy | undefined,
+  key: string,
+  datum: QuorumDatum,
+  { from, name, known, offered }: QuorumProxyWork,
+  found: Held,
 ): void {
-  if (offered !== undefined && !holds(copies, found, offered.copy)) deny(context, from, 'quorum', name, offered.reason)
-  else if (offered !== undefined) send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
-  else if (found === undefined) send<QuorumMessage>(context, from, { to: 'quorum', kind: 'nothing', name })
-  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(found) })
+  if (offered === undefined)
+    send<QuorumMessage>(context, from, answerTo(context, from, { key, name, known }, datum, found))
+  else if (!holds(datum.copies, found.copy, offered.copies)) deny(context, from, 'quorum', name, offered.reason)
+  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
 }
 
-function holds({ join }: Copies, held: Copy | undefined, offered: Copy): boolean {
-  return held !== undefined && join(held, offered) === held
+function holds({ join }: Copies, held: Copy | undefined, offered: readonly Copy[]): boolean {
+  return held !== undefined && offered.every(copy => join(held, copy) === held)
 }

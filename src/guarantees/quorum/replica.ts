@@ -8,22 +8,23 @@ import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Limits } from '../../core/codec/format'
-import { champGet, champSet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
-import { answerWhenSaved, note, persistVote, send } from '../../node/effects'
+import { answerWhenSaved, note, persist, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import { schemasOf } from '../../node/schema/state'
-import { quorumReplica } from '../../quorum/quorum-replica'
 import { ForkedReplicaError } from '../../replica/chain'
 import { typeConflict } from '../membership/field-types'
-import { abstains, isDeferred, isOfOtherEpoch } from '../membership/operations'
+import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
+import { answerTo } from './answers'
 import type { QuorumMessage } from './codec'
-import { type CopyAsk, decodeRecord, encodeRecord, recordPrefix } from './codec'
-import type { Copy } from './copy'
+import { type CopyAsk, recordPrefix } from './codec'
+import type { Copies, Copy } from './copy'
+import { changesAfter } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
 import { sizeAmong } from './level'
-import type { QuorumContext, QuorumData } from './state'
+import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
+import type { QuorumContext, QuorumData, QuorumDatum } from './state'
 
 /** What quorum data are made of. */
 export interface QuorumSettings {
@@ -50,39 +51,56 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
   }
   // A member that lost data still stores writes: that is how it catches up.
   const isWithheld = datum && ask.kind === 'read' && abstains(context, sizeAmong(datum.declared.read, members.members))
-  if (datum === undefined || !isServed || isWithheld) {
+  const held = heldBy(context, key)
+  if (datum === undefined || !isServed || isWithheld || !hasBase(held, ask))
     send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
-    return
+  else if (ask.kind === 'read') answerWhenSaved<QuorumMessage>(context, from, answerTo(context, from, ask, datum, held))
+  else if (store(context, settings, from, datum, ask))
+    answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
+  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
+}
+
+type WriteAsk = Exclude<CopyAsk, { kind: 'read' }>
+
+/**
+ * Returns false for a repair of a version that this member does not remember. It could lack more than the repair
+ * brings.
+ */
+export function hasBase({ history }: Held, ask: CopyAsk): boolean {
+  return ask.kind !== 'repair' || (history !== undefined && changesAfter(history, ask.base) !== undefined)
+}
+
+/** Returns what an ask brings. Throws `DecodeError`. */
+export function offeredIn(
+  context: QuorumContext,
+  limits: Limits,
+  from: string,
+  { decode }: Copies,
+  ask: WriteAsk,
+): readonly Copy[] {
+  return (ask.kind === 'write' ? [ask.copy] : ask.copies).map(bytes => decode(bytes, limits, schemasOf(context, from)))
+}
+
+/** Returns false if it refuses what an ask brings. */
+function store(
+  context: QuorumContext,
+  { data, limits, fieldBytesMax }: QuorumSettings,
+  from: string,
+  datum: QuorumDatum,
+  ask: WriteAsk,
+): boolean {
+  const { key, terms } = ask
+  const held = heldBy(context, key)
+  const next = understood(context, from, () =>
+    heldWith(datum, held, offeredIn(context, limits, from, datum.copies, ask)),
+  )
+  if (next === undefined) return false
+  if (exceeds(fieldBytesMax, next.copy, held.copy)) {
+    note(context, 'copy too large')
+    return false
   }
-  const { copies } = datum
-  const answered = understood(context, from, () => {
-    const { answer } = quorumReplica<Copy>({ id: self, epoch, join: copies.join })
-    const about = { key, epoch, target: self }
-    if (ask.kind === 'read') return answer(quorum.replica, { ...about, kind: 'read' })
-    return answer(quorum.replica, {
-      ...about,
-      kind: 'write',
-      versioned: copies.decode(ask.copy, settings.limits, schemasOf(context, from)),
-    })
-  })
-  const copy = answered && champGet(answered.state.copies, key)
-  const isLarger = answered !== undefined && exceeds(settings.fieldBytesMax, copy, champGet(quorum.replica.copies, key))
-  if (isLarger) note(context, 'copy too large')
-  if (answered === undefined || isLarger) {
-    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
-    return
-  }
-  if (answered.state !== quorum.replica) {
-    persistVote(
-      context,
-      recordPrefix + key,
-      encodeRecord(copies.encode(copy as Copy), settings.data.has(key) ? undefined : ask.terms),
-    )
-    context.quorum = { ...context.quorum, replica: answered.state }
-  }
-  if (ask.kind === 'write') answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
-  else if (copy === undefined) answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'nothing', name })
-  else answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) })
+  if (next.copy !== held.copy) saveCopy(context, key, datum.copies, next, data.has(key) ? undefined : terms)
+  return true
 }
 
 /** Whether a copy takes more memory than it may, and more than the one before it. */
@@ -126,26 +144,34 @@ function isNewer(error: unknown): boolean {
  */
 export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { records, damaged }: NodeStart): void {
   context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(recordPrefix))]
-  for (const [record, bytes] of records) {
-    if (!record.startsWith(recordPrefix)) continue
-    const key = record.slice(recordPrefix.length)
-    const datum = data.get(key)
-    if (datum === undefined) {
-      loadUndeclared(context, key, bytes)
-      continue
-    }
-    try {
-      const copy = datum.copies.decode(decodeRecord(bytes).copy, {}, schemasOf(context))
-      const { copies: before, hints } = context.quorum.replica
-      context.quorum = { ...context.quorum, replica: { copies: champSet(before, key, copy), hints } }
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error
-      invariant(error.code !== 'type', 'schema', () => {
-        return `${typeConflict({ name: key, type: datum.declared.type }, `the record ${record} on disk is of another type`)} ${error.message}`
-      })
-      lose(context, key, isNewer(error) ? 'kept' : 'damaged')
-    }
+  const fields = new Map<string, Map<string, Uint8Array>>()
+  for (const [name, bytes] of records) {
+    const key = fieldOfRecord(name)
+    if (key !== undefined) fields.set(key, (fields.get(key) ?? new Map()).set(name, bytes))
   }
+  for (const [key, own] of fields) {
+    const datum = data.get(key)
+    if (datum === undefined) loadUndeclared(context, key, own)
+    const error = datum && loadCopy(context, key, datum, own)
+    if (datum === undefined || error === undefined) continue
+    invariant(!isOtherType(error), 'schema', () => {
+      return `${typeConflict({ name: key, type: datum.declared.type }, `the record ${recordPrefix}${key} on disk is of another type`)} ${error.message}`
+    })
+    context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, own) }
+    lose(context, key, isNewer(error) ? 'kept' : 'damaged')
+  }
+}
+
+/** Deletes the fields with a damaged record. The snapshot goes first: without its log it would look intact. */
+export function dropDamagedCopies(context: QuorumContext): void {
+  const { lost: before } = context.quorum
+  const lost = dropDamaged(context, recordPrefix, before)
+  const unread = new Map(context.quorum.unread)
+  for (const key of before.filter(key => !lost.includes(key))) {
+    for (const name of unread.get(key)?.keys() ?? []) if (name !== recordPrefix + key) persist(context, name, undefined)
+    unread.delete(key)
+  }
+  context.quorum = { ...context.quorum, lost, unread }
 }
 
 function lose(context: QuorumContext, key: string, as: 'damaged' | 'kept'): void {

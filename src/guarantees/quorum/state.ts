@@ -5,7 +5,7 @@
 import { once } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import type { Dot } from '../../core/clock/dot'
-import { emptyChamp } from '../../core/collections/champ'
+import { type Champ, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import { noHints } from '../../quorum/hints'
@@ -15,6 +15,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { Timed } from '../membership/round-trips'
 import type { Copies, Copy, Made, QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
+import type { History, Version } from './history'
 
 /** A quorum field of a node. */
 export interface QuorumDatum {
@@ -25,16 +26,57 @@ export interface QuorumDatum {
 /** Fields by key. */
 export type QuorumData = ReadonlyMap<string, QuorumDatum>
 
+/** A map or set that a member keeps. */
+export interface Kept {
+  readonly history: History
+  /** The length of its log. */
+  readonly records: number
+  /** The bytes that the log may still grow by. */
+  readonly room: number
+  /** The terms in its snapshot, as JSON. */
+  readonly terms: string | undefined
+}
+
+/** The records of one field, by name. */
+export type FieldRecords = ReadonlyMap<string, Uint8Array>
+
+/** The last answer of a member. */
+export interface Answered extends Version {
+  /** True if it is of an earlier release, or has refused something since. */
+  readonly needsWhole?: boolean
+  /** What a background repair has brought it, and how many reads have since found that it still lacks that. */
+  readonly offered?: { readonly seen: Version['seen']; readonly reads: number } | undefined
+}
+
+/** What a node has read of a map or set (`cache.ts`). */
+export interface Cache {
+  readonly history: History
+  readonly members: ReadonlyMap<string, Answered>
+  /**
+   * A version of the cache that members probably have reached: the one that it started from, or the one after its last
+   * own change.
+   */
+  readonly assumed: Version
+  /** That change, and the members that have acknowledged it. */
+  readonly written?: { readonly seen: Version['seen']; readonly by: readonly string[] }
+}
+
 /** The quorum data of a node. */
 export interface QuorumDataState {
   /** The copies that this node keeps, by key. */
   readonly replica: QuorumReplicaState<Copy>
+  /** The histories and logs of those that are maps or sets. */
+  readonly kept: Champ<string, Kept>
+  /** What it has read of maps and sets. */
+  readonly caches: Champ<string, Cache>
+  /** By connected peer and key, the attempt that was last answered with a whole map or set. */
+  readonly wholes: Champ<string, ReadonlyMap<string, number>>
   /** Keys whose record is damaged, or of a newer schema: this node does not answer for them. */
   readonly lost: readonly string[]
   /** The fields that it keeps for members with another schema. */
   readonly hosted: QuorumData
-  /** The records of fields that are neither declared nor hosted. */
-  readonly unread: ReadonlyMap<string, Uint8Array>
+  /** The records of fields that are lost, or neither declared nor hosted. */
+  readonly unread: ReadonlyMap<string, FieldRecords>
   /** At most one operation a key, but for those that carry it over to other members. */
   readonly running: readonly QuorumRun[]
   readonly waiting: readonly QuorumAsked[]
@@ -51,8 +93,10 @@ export interface QuorumProxyWork {
   readonly kind: 'proxy'
   readonly from: string
   readonly name: AskName
+  /** The versions that its read names. */
+  readonly known: readonly number[] | undefined
   /** What the peer wants to be stored, though it may not write, and why not: that is fine if others hold it already. */
-  readonly offered: { readonly copy: Copy; readonly reason: string } | undefined
+  readonly offered: { readonly copies: readonly Copy[]; readonly reason: string } | undefined
 }
 
 /** What is done to a datum: for a client, or as a part of a change of members. */
@@ -73,6 +117,7 @@ export interface QuorumRun extends QuorumAsked {
   readonly attempt: number
   /** The epoch in which it asks. */
   readonly epoch: number
+  /** A read of a map or set counts `Finding`s in place of copies. */
   readonly round: QuorumOperation<Copy, Copy | undefined>
   readonly state: QuorumOperation<Copy, Copy | undefined>['initial']
   /** What it writes, once it has found what was there. */
@@ -89,6 +134,9 @@ export interface QuorumRun extends QuorumAsked {
 export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() => {
   return {
     replica: { copies: emptyChamp(), hints: noHints() },
+    kept: emptyChamp(),
+    caches: emptyChamp(),
+    wholes: emptyChamp(),
     lost: [],
     hosted: new Map(),
     unread: new Map(),

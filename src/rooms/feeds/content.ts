@@ -1,20 +1,17 @@
 /** The saved content of a room: the values of its fields, and the rows that differ between two versions of it. */
 
 import { memoByIdentity } from '../../core/base/memo'
+import { champGet, emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
-import { decodeRecord, recordPrefix } from '../../guarantees/quorum/codec'
-import { copiesOf } from '../../guarantees/quorum/copy'
 import type { Schema } from '../../guarantees/schema'
 import { decodeAcceptor } from '../../guarantees/strong/codec'
 import { valueIn, versionsKnownTo } from '../../guarantees/strong/field-data'
 import type { RegisterValue } from '../../guarantees/strong/register-value'
 import { changedData } from '../../guarantees/strong/round'
 import { confirmedOf } from '../../node/outbox/context'
-import { schemasOf } from '../../node/schema/state'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
-import { isVote } from '../../store/disk'
 import { openWithParts } from '../../store/open'
 import { storedName } from '../../store/own-name'
 import type { Field, LocalField } from '../../store/plan'
@@ -25,19 +22,31 @@ import type { StructState } from '../../types/struct'
 import { applyChanges, identityIn, type Records } from '../records'
 import { keptStorage, type Loaded } from '../saved-storage'
 import { ignore } from '../waiting'
+import { type QuorumCopies, quorumCopiesAfter, quorumCopiesOf, quorumValue } from './quorum-copies'
 
-/** The states of both classes, and the records of strong and quorum fields. A room has one member, so its votes are final. */
+/**
+ * The states of both classes, the records of strong fields, and the quorum fields. A room has one member, so its votes
+ * are final.
+ */
 export interface Content {
   readonly eventual: unknown
   readonly causal: unknown
   readonly votes: ReadonlyMap<string, Uint8Array>
+  readonly quorum: QuorumCopies
 }
+
+const isVote = (key: string): boolean => key.startsWith('strong/')
 
 /** Returns the content of a store that has just read these records. */
 export function contentOf(context: StoreContext, records: ReadonlyMap<string, Uint8Array>): Content {
   const state = context.state()
   const votes = new Map([...records].filter(([key]) => isVote(key)))
-  return { eventual: confirmedOf(state, 'eventual').state, causal: confirmedOf(state, 'causal').state, votes }
+  return {
+    eventual: confirmedOf(state, 'eventual').state,
+    causal: confirmedOf(state, 'causal').state,
+    votes,
+    quorum: quorumCopiesOf(context),
+  }
 }
 
 /** Returns the content after a write that the store has just started. */
@@ -48,7 +57,12 @@ export function contentAfter(context: StoreContext, before: Content, changes: re
   }
   const voted = changes.filter(({ key }) => isVote(key))
   const votes = voted.length === 0 ? before.votes : applyChanges(new Map(before.votes), voted)
-  return { eventual: stateOf('eventual'), causal: stateOf('causal'), votes }
+  return {
+    eventual: stateOf('eventual'),
+    causal: stateOf('causal'),
+    votes,
+    quorum: quorumCopiesAfter(context, before.quorum, changes),
+  }
 }
 
 /** A room that was opened on a copy of its records, and closed again. */
@@ -77,8 +91,7 @@ export async function openCopy(schema: Schema, { records: given, exported }: Loa
 
 const isLocal = (field: Field): field is LocalField => 'of' in field
 
-const recordOf = ({ datum, key }: Field, { votes }: Content): Uint8Array | undefined =>
-  votes.get(datum.guarantee === 'strong' ? `strong/${key}` : recordPrefix + key)
+const recordOf = ({ key }: Field, { votes }: Content): Uint8Array | undefined => votes.get(`strong/${key}`)
 
 const decoded = /* @__PURE__ */ memoByIdentity((bytes: Uint8Array) => decodeAcceptor(bytes).value?.value ?? {})
 const registerIn = (bytes: Uint8Array | undefined): RegisterValue => (bytes ? decoded(bytes) : {})
@@ -89,14 +102,11 @@ const valuesIn = /* @__PURE__ */ memoByIdentity((_: Uint8Array) => new Map<Field
 /** Returns the value of a field that is not weak. */
 export function fieldValue(context: StoreContext, field: Field, content: Content): unknown {
   if (isLocal(field)) return fieldView(context.plan[field.of], content[field.of] as StructState, field.at)
+  if (field.datum.guarantee === 'quorum') return quorumValue(field, content.quorum)
   const [state, bytes] = [context.state(), recordOf(field, content)]
   const known = bytes ? valuesIn(bytes) : new Map<Field, unknown>()
   if (known.has(field)) return known.get(field)
-  if (field.datum.guarantee === 'strong') known.set(field, valueIn(field, registerIn(bytes), versionsKnownTo(state)))
-  else {
-    const copies = copiesOf(field.type)
-    known.set(field, copies.shown(bytes && copies.decode(decodeRecord(bytes).copy, {}, schemasOf(state))))
-  }
+  known.set(field, valueIn(field, registerIn(bytes), versionsKnownTo(state)))
   return known.get(field)
 }
 
@@ -132,16 +142,16 @@ const emptyContent = ({ plan }: StoreContext): Content => ({
   eventual: plan.eventual.bottom,
   causal: plan.causal.bottom,
   votes: new Map(),
+  quorum: emptyChamp(),
 })
 
 function isUnchanged({ plan }: StoreContext, field: Field, before: Content, after: Content): boolean {
+  if (field.datum.guarantee === 'quorum')
+    return champGet(before.quorum, field.key) === champGet(after.quorum, field.key)
   if (!isLocal(field)) {
     const [old, now] = [recordOf(field, before), recordOf(field, after)]
     // Each strong read writes a record, with the same data.
-    return (
-      old === now ||
-      (field.datum.guarantee === 'strong' && !changedData(registerIn(old), registerIn(now)).includes(field.name))
-    )
+    return old === now || !changedData(registerIn(old), registerIn(now)).includes(field.name)
   }
   const [old, now] = [before[field.of], after[field.of]] as [StructState, StructState]
   // A migration can derive a field from others.

@@ -118,7 +118,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
     async write(changes) {
       const before = content
       const after = contentAfter(context, before, changes)
-      if (after.eventual === before.eventual && after.causal === before.causal && after.votes === before.votes)
+      if ((Object.keys(after) as (keyof Content)[]).every(part => after[part] === before[part]))
         return disk.write(changes)
       content = after
       const prepared = deliveries.flatMap(each => each.prepare(before, after) ?? [])

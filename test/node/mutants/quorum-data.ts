@@ -1,6 +1,6 @@
 // The usual mistakes with quorum data, each as a wrapper around a right node.
 
-import { champDelete } from '../../../src/core/collections/champ'
+import { champDelete, champGet } from '../../../src/core/collections/champ'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { type QuorumClusterOptions, quorumMembers } from '../support/quorum-cluster'
 
@@ -62,6 +62,30 @@ const unmade = (quorum: Quorum): Quorum => ({
 })
 
 export const quorumMutants: readonly QuorumMutant[] = [
+  {
+    name: 'a member forgets the log of a quorum map',
+    within: 2000,
+    isRare: true,
+    kinds: ['keyed'],
+    machine: wrong({
+      event: event =>
+        event.kind === 'start'
+          ? { ...event, records: new Map([...event.records].filter(([key]) => !key.startsWith('quorum/\u0001'))) }
+          : event,
+    }),
+  },
+  {
+    name: 'a reader of a quorum map takes its cache for the answer',
+    within: 100,
+    kinds: ['keyed'],
+    machine: wrong({
+      event(event, { quorum }) {
+        if (event.kind !== 'message' || event.message.to !== 'quorum' || event.message.kind !== 'changes') return event
+        const { hash = 0 } = champGet(quorum.caches, 'ledger')?.history ?? {}
+        return hash === 0 ? event : { ...event, message: { ...event.message, hash } }
+      },
+    }),
+  },
   {
     name: 'one quorum datum is taken for another',
     within: 100,

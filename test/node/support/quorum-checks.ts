@@ -1,13 +1,38 @@
 // What is promised of joined quorum data: a read has every change that was acknowledged before it, each once.
 
-import { type AnyCrdt, type Delta, merge, view } from 'meldkit'
+import { type AnyCrdt, type Delta, encode, merge, view } from 'meldkit'
 import { type History, type Operation, operationText, type Verdict } from 'meldkit/check'
+import { sameContexts } from '../../../src/core/clock/causal-context'
 import { champGet } from '../../../src/core/collections/champ'
 import type { NodeState } from './full-node'
 
 export interface Shown {
   readonly items: readonly number[]
   readonly count: number
+}
+
+/** Returns the numbers in a tally or a ledger, and how often they are counted. */
+export function shownOf(value: object): Shown {
+  if ('items' in value) return { items: [...(value.items as Iterable<number>)], count: (value as Shown).count }
+  const rows = [...(value as ReadonlyMap<string, { count: number }>)].filter(([key]) => !key.startsWith('shared'))
+  return { items: rows.map(([key]) => Number(key)), count: rows.reduce((sum, [, { count }]) => sum + count, 0) }
+}
+
+/** With awaited repair, no read lacks what an earlier one has shown. */
+export function checkMonotonic(history: History): Verdict {
+  const guarantee = 'monotonic quorum data'
+  const looks = history.filter(({ name, outcome }) => name === 'look' && outcome === 'ok')
+  const itemsOf = ({ output }: Operation) => (output as Shown).items
+  for (const later of looks) {
+    const earlier = looks.find(
+      look => look.return! < later.call && itemsOf(look).some(item => !itemsOf(later).includes(item)),
+    )
+    if (earlier === undefined) continue
+    const [anomaly, operations] = ['read went back', [earlier, later]]
+    const explanation = `${anomaly}: ${operations.map(operationText).join(', then ')}`
+    return { kind: 'violation', guarantee, steps: history.length, anomaly, operations, explanation }
+  }
+  return { kind: 'ok', guarantee, steps: history.length }
 }
 
 export function checkJoined(history: History): Verdict {
@@ -38,13 +63,25 @@ export function checkJoined(history: History): Verdict {
 }
 
 /** What is wrong with all that nodes hold when everything is over. */
-export function heldWrong(type: AnyCrdt, states: readonly NodeState[], history: History): string | undefined {
-  const copies = states.flatMap(({ quorum }) => (champGet(quorum.replica.copies, 'tally') as Delta<AnyCrdt> | undefined) ?? []) // biome-ignore format: one line
+export function heldWrong(
+  key: string,
+  type: AnyCrdt,
+  states: readonly NodeState[],
+  history: History,
+): string | undefined {
+  const copies = states.flatMap(({ quorum }) => (champGet(quorum.replica.copies, key) as Delta<AnyCrdt> | undefined) ?? []) // biome-ignore format: one line
   const [first, ...others] = copies
   if (first === undefined) return undefined
   const all = others.reduce((joined, copy) => merge(type, joined, copy), first)
-  const { items, count } = view(type, all) as { readonly items: ReadonlySet<number>; readonly count: number }
-  if (items.size !== count) return `${items.size} items are counted as ${count}`
+  const caches = states.flatMap(({ quorum }) => champGet(quorum.caches, key)?.history.copy ?? [])
+  // However its changes have come, a copy is the state that they make.
+  const text = (copy: Delta<AnyCrdt>) => encode(type, copy).join()
+  for (const copy of [...copies, ...caches])
+    for (const other of [...copies, all])
+      if (sameContexts(copy.seen, other.seen) && text(copy) !== text(other)) return 'equal changes make two states'
+  const shown = shownOf(view(type, all))
+  const items = new Set(shown.items)
+  if (items.size !== shown.count) return `${items.size} items are counted as ${shown.count}`
   const isLost = ({ name, input, outcome }: Operation) =>
     name === 'add' &&
     (outcome === 'ok' ? !items.has(input as number) : outcome === 'failed' && items.has(input as number))

@@ -1,6 +1,6 @@
 // Nodes with quorum data under the simulator: registers, and a set with its size counted beside it.
 
-import { addWinsSet, type Machine, ok, type ProtocolEffect, type ProtocolEvent, pnCounter, type QuorumOptions, quorum, randomInt, register, struct } from 'meldkit' // biome-ignore format: one line
+import { addWinsSet, type Edit, lwwRegister, type Machine, ok, orMap, type ProtocolEffect, type ProtocolEvent, pnCounter, type QuorumOptions, quorum, randomInt, register, struct } from 'meldkit' // biome-ignore format: one line
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { ChangeFilter } from '../../../src/node/change-filter'
@@ -8,19 +8,22 @@ import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from './full-node'
 import { node } from './full-node'
-import { checkJoined, heldWrong, type Shown } from './quorum-checks'
+import { checkJoined, checkMonotonic, heldWrong, shownOf } from './quorum-checks'
 
 /** A change adds a number and counts it: what is made twice is counted twice. */
 export const Tally = struct({ items: addWinsSet<number>(), count: pnCounter() })
+/** The same with a row for each number, beside rows that all changes overwrite and delete. */
+export const Ledger = orMap(struct({ count: pnCounter(), note: lwwRegister('') }))
 const Nothing = struct({})
 
 export type QuorumRequest =
   | { readonly key: 'r' | 's'; readonly write?: number }
-  | { readonly key: 'tally'; readonly add?: number }
+  | { readonly key: 'tally' | 'ledger'; readonly add?: number }
   | { readonly add: readonly string[]; readonly remove: readonly string[] }
 
 export interface QuorumClusterOptions {
-  readonly kinds?: readonly ('register' | 'joined' | 'members')[]
+  /** `keyed` replaces `joined`. */
+  readonly kinds?: readonly ('register' | 'joined' | 'keyed' | 'members')[]
   readonly faults?: readonly FaultKind[]
   readonly declared?: QuorumOptions
   readonly nodes?: number
@@ -60,9 +63,23 @@ export const quorumMembers: QuorumClusterOptions = {
 type Event = ProtocolEvent<NodeMessage, QuorumRequest, Uint8Array>
 type Effect = ProtocolEffect<NodeMessage, unknown, Uint8Array>
 
+function enter(rows: Edit<typeof Ledger>, add: number): void {
+  rows.at(String(add)).count.increment()
+  // Large enough for members to save changes in a log.
+  rows
+    .at(String(add))
+    .note.set(Array.from({ length: add % 4 === 1 ? 500 : 1 }, (_, i) => (i ** 3).toString(36)).join(''))
+  rows.at(`shared ${add % 2}`).note.set(String(add))
+  if (add % 3 === 0) rows.delete(`shared ${(add + 1) % 2}`)
+}
+
 function requestOf(request: QuorumRequest): NodeRequest {
   if ('remove' in request) return { kind: 'members', add: request.add, remove: request.remove }
   const { key } = request
+  if (key === 'ledger') {
+    const { add } = request
+    return { kind: 'quorum', key, ...(add !== undefined && { recipe: (rows: never) => enter(rows, add) }) }
+  }
   if (key === 'tally') {
     const { add } = request
     if (add === undefined) return { kind: 'quorum', key }
@@ -72,7 +89,7 @@ function requestOf(request: QuorumRequest): NodeRequest {
     }
     return { kind: 'quorum', key, recipe: recipe as never }
   }
-  const { write } = request
+  const { write } = request as { readonly write?: number }
   if (write === undefined) return { kind: 'quorum', key }
   return { kind: 'quorum', key, recipe: ((edit: { set(n: number): void }) => edit.set(write)) as never }
 }
@@ -83,6 +100,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
     r: quorum(register<number | null>(null), declared),
     s: quorum(register<number | null>(null), declared),
     tally: quorum(Tally, declared),
+    ...(about.kinds?.includes('keyed') && { ledger: quorum(Ledger, declared) }),
   }
   const right = node({
     eventual: Nothing,
@@ -109,11 +127,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
   }
 }
 
-function plain(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  const { items, count } = value as { items: ReadonlySet<number>; count: number }
-  return { items: [...items], count } satisfies Shown
-}
+const plain = (value: unknown): unknown => (typeof value === 'object' && value !== null ? shownOf(value) : value)
 
 function toldOf(event: Event, state: NodeState, first: readonly string[] | undefined): NodeEvent {
   if (event.kind === 'request') return { ...event, request: requestOf(event.request) }
@@ -130,6 +144,7 @@ export function quorumCluster(
   about: QuorumClusterOptions = {},
 ): Scenario<NodeState, NodeMessage, QuorumRequest, unknown, Uint8Array> {
   const { kinds = ['register', 'joined'], nodes = 3, check = history => checkRegular(history, 'weak') } = about
+  const joinedKey = kinds.includes('keyed') ? 'ledger' : 'tally'
   return {
     name,
     nodes,
@@ -150,15 +165,16 @@ export function quorumCluster(
           const [add, remove] = changes[coin]!
           return [{ add, remove }, rest]
         }
-        if (kinds[kind] === 'joined') return [{ key: 'tally', ...(coin < 2 ? { add: number + 1 } : {}) }, rest]
+        if (kinds[kind] !== 'register') return [{ key: joinedKey, ...(coin < 2 ? { add: number + 1 } : {}) }, rest]
         const key = coin % 2 === 0 ? 'r' : 's'
         return [{ key, ...(coin < 2 ? { write: number + 1 } : {}) }, rest]
       },
       operation(request) {
         if ('remove' in request) return { name: 'members' }
         const { key } = request
-        if (key === 'tally') return request.add === undefined ? { name: 'look', key } : { name: 'add', key, input: request.add } // biome-ignore format: one line
-        return request.write === undefined ? { name: 'read', key } : { name: 'write', key, input: request.write }
+        if (request.key === 'tally' || request.key === 'ledger') return request.add === undefined ? { name: 'look', key } : { name: 'add', key, input: request.add } // biome-ignore format: one line
+        const { write } = request as { readonly write?: number }
+        return write === undefined ? { name: 'read', key } : { name: 'write', key, input: write }
       },
       answer: (output, request) => ('write' in request ? {} : { output }),
     },
@@ -166,8 +182,10 @@ export function quorumCluster(
     check(history) {
       const joined = checkJoined(history)
       if (joined.kind !== 'ok') return joined
+      if (joinedKey === 'ledger' && about.declared?.repair === 'awaited') return checkMonotonic(history)
       return check(history.filter(({ name: of }) => of === 'read' || of === 'write'))
     },
-    settled: (cluster, history) => heldWrong(Tally, [...cluster.values()], history),
+    settled: (cluster, history) =>
+      heldWrong(joinedKey, joinedKey === 'ledger' ? Ledger : Tally, [...cluster.values()], history),
   }
 }

@@ -133,6 +133,8 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
   { name: 'bounded data', share: 5.2, judged: ['bounded', 'checkTimeStaleness'], age: boundedAge, of: 'bounded', judge: judges.bounded, mayStall: true, faults: rememberingFaults }, // biome-ignore format: one line
 ]
 
+const keyed = { kinds: ['keyed'], operations: 14 } as const
+
 const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
   { name: 'quorum data', share: 2, judged: ['quorum', 'checkRegular'], ...impatient },
   { name: 'quorum data whose members leave without notice', share: 3.8, judged: ['quorum', 'checkRegular'], ...abandoned }, // biome-ignore format: one line
@@ -144,6 +146,10 @@ const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
   { name: 'quorum data of one and all, of a member that loses data', share: 0.2, declared: { read: 1, write: 'all' }, ...silentLoss }, // biome-ignore format: one line
   { name: 'quorum data of members that change', share: 0.8, ...quorumMembers },
   { name: 'quorum data that some may only read', share: 0.6, ...guardedQuorum },
+  { name: 'quorum maps', share: 0.2, ...impatient, ...keyed },
+  { name: 'quorum maps with awaited repair, which some may only read', share: 0.1, ...guardedQuorum, ...keyed },
+  { name: 'quorum maps of a member that loses data', share: 0.1, declared: { repair: 'awaited' }, ...silentLoss, ...keyed }, // biome-ignore format: one line
+  { name: 'quorum maps of members that change', share: 0.1, ...quorumMembers, kinds: ['keyed', 'keyed', 'members'] },
 ]
 
 /** Servers with rules, and clients that try every kind of write. */

@@ -1,0 +1,177 @@
+/**
+ * What a node has read of a quorum map or set, so that members send it only newer changes.
+ *
+ * The cache is the join of all answers and acknowledged own changes, with the version of each member. It never replaces
+ * an answer: every operation asks a quorum.
+ */
+
+import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import { champGet, champSet } from '../../core/collections/champ'
+import { votersOf } from '../../node/members'
+import type { Versioning } from '../../quorum/versioning'
+import type { AnyCrdt } from '../../types/contract'
+import {
+  changesBeyond,
+  extended,
+  type History,
+  historyOf,
+  noVersion,
+  type Rows,
+  type Version,
+  versionWith,
+} from './history'
+import type { Answered, Cache, QuorumContext } from './state'
+
+/** The answer of a member, as a round counts it. */
+export interface Finding {
+  /** The cache with this answer. A read returns that, so it repairs members that lack any of it. */
+  readonly history: History
+  /** The hash of the member's version. */
+  readonly hash: number
+}
+
+/** Joins findings of one cache, which only grows. */
+export const joinFindings: Versioning<Finding> = (held, offered) => {
+  const history = contextLeq(offered.history.seen, held.history.seen) ? held.history : offered.history
+  return held.hash === history.hash && held.history === history ? held : { history, hash: history.hash }
+}
+
+const emptyCache = (type: AnyCrdt): Cache => ({ history: historyOf(type), members: new Map(), assumed: noVersion })
+
+function put(context: QuorumContext, key: string, cache: Cache): void {
+  context.quorum = { ...context.quorum, caches: champSet(context.quorum.caches, key, cache) }
+}
+
+function putMember(context: QuorumContext, key: string, cache: Cache, member: string, answered: Answered): void {
+  put(context, key, { ...cache, members: new Map(cache.members).set(member, answered) })
+}
+
+/** Returns the cache of a field. That of a member starts from its own copy. */
+function cacheOf(context: QuorumContext, key: string, type: AnyCrdt): Cache {
+  const known = champGet(context.quorum.caches, key)
+  if (known !== undefined) return known
+  const history = champGet(context.quorum.kept, key)?.history
+  const own = history && { seen: history.seen, hash: history.hash }
+  const cache = history && own ? { history, members: new Map([[context.self, own]]), assumed: own } : emptyCache(type)
+  put(context, key, cache)
+  return cache
+}
+
+/** Returns the versions after which a member is asked for changes. The cache contains them. */
+function basesOf({ members, assumed }: Cache, member: string): readonly Version[] {
+  const last = members.get(member)
+  if (last === undefined) return [assumed]
+  return contextLeq(assumed.seen, last.seen) ? [last] : [last, assumed]
+}
+
+/** Returns their hashes. */
+export const knownFor = (context: QuorumContext, key: string, type: AnyCrdt, member: string): readonly number[] =>
+  basesOf(cacheOf(context, key, type), member).map(({ hash }) => hash)
+
+/** Adds an acknowledged change to the cache, if the field has one, so that members need not send it back. */
+export function addWritten(
+  context: QuorumContext,
+  key: string,
+  type: AnyCrdt,
+  rows: Rows,
+  by: readonly string[],
+): void {
+  const cache = champGet(context.quorum.caches, key)
+  if (cache === undefined) return
+  const history = extended(type, cache.history, rows)
+  const { seen, hash } = history
+  put(context, key, { ...cache, history, assumed: { seen, hash }, written: { seen: rows.seen, by } })
+}
+
+/** The answer of a member to a read. */
+export interface Answer {
+  /** The hash of its version; undefined if it is of an earlier release. */
+  readonly hash: number | undefined
+  /** True if `rows` is all that it has. */
+  readonly isWhole: boolean
+  /** True if its read has ended, so that it may be older than the last own change. */
+  readonly isLate: boolean
+  readonly rows: () => readonly Rows[]
+}
+
+/**
+ * Adds an answer to the cache. Returns `outdated` if it does not continue the member's last one.
+ *
+ * Returns `reset` if the member has lost changes. The cache is then emptied, or it would show them forever.
+ */
+export function receiveAnswer(
+  context: QuorumContext,
+  key: string,
+  type: AnyCrdt,
+  member: string,
+  { hash, isWhole, isLate, rows }: Answer,
+): Finding | 'outdated' | 'reset' {
+  const cache = cacheOf(context, key, type)
+  const last = cache.members.get(member)
+  const bases = basesOf(cache, member)
+  const known = [cache.history, ...bases].find(version => version.hash === hash)
+  const changes = known ? [] : rows()
+  const version = (known ? [known] : isWhole ? [noVersion] : bases)
+    .map(base => changes.reduce((sum, { seen }) => versionWith(sum, seen), base))
+    .find(each => each.hash === (hash ?? each.hash))
+  if (version === undefined) return 'outdated'
+  const { written } = cache
+  const isShort = last !== undefined && !contextLeq(last.seen, version.seen)
+  if (isShort || (!isLate && written?.by.includes(member) && !contextLeq(written.seen, version.seen))) {
+    put(context, key, emptyCache(type))
+    return 'reset'
+  }
+  const history = changes.reduce((sum, each) => extended(type, sum, each), cache.history)
+  // Equal versions share their dots, which makes comparing them quick.
+  const { seen } = version.hash === history.hash ? history : version
+  const answered = { seen, hash: version.hash, needsWhole: hash === undefined, offered: last?.offered }
+  putMember(context, key, { ...cache, history }, member, answered)
+  return { history, hash: version.hash }
+}
+
+/** Returns the changes that a member lacks, and the hash of its version; undefined if it needs the whole copy. */
+export function repairFor(
+  { quorum }: QuorumContext,
+  key: string,
+  member: string,
+  history: History,
+): { readonly base: number; readonly changes: readonly Rows[] } | undefined {
+  const last = champGet(quorum.caches, key)?.members.get(member)
+  const changes = last && !last.needsWhole ? changesBeyond(history, last.seen) : undefined
+  return last && changes && { base: last.hash, changes }
+}
+
+/**
+ * Counts a read that would repair a member in the background, and returns true if it should.
+ *
+ * Repairs that have no effect are repeated only at powers of two. A reader that may not write would otherwise send the
+ * same changes after each read.
+ */
+export function startsRepair(context: QuorumContext, key: string, member: string, { seen }: Version): boolean {
+  const cache = champGet(context.quorum.caches, key)
+  const last = cache?.members.get(member)
+  if (cache === undefined || last === undefined) return true
+  const before = last.offered && !contextLeq(last.offered.seen, last.seen) ? last.offered : { seen, reads: 0 }
+  putMember(context, key, cache, member, { ...last, offered: { ...before, reads: before.reads + 1 } })
+  return (before.reads & (before.reads + 1)) === 0
+}
+
+/** Notes that a member may no longer have the version that it last answered with. */
+export function noteRefusal(context: QuorumContext, key: string, member: string): void {
+  const cache = champGet(context.quorum.caches, key)
+  const last = cache?.members.get(member)
+  if (cache && last) putMember(context, key, cache, member, { ...last, needsWhole: true })
+}
+
+/** Forgets the members that have left, and the whole cache if only they had some of it. */
+export function dropFormerMembers(context: QuorumContext, key: string, type: AnyCrdt): void {
+  const cache = champGet(context.quorum.caches, key)
+  if (cache === undefined) return
+  const voters = votersOf(context.members)
+  const members = new Map([...cache.members].filter(([name]) => voters.includes(name)))
+  const held = [...members.values()].reduce(
+    (sum, { seen }) => joinContexts(sum, seen),
+    cache.written?.seen ?? emptyContext(),
+  )
+  put(context, key, contextLeq(cache.history.seen, held) ? { ...cache, members } : emptyCache(type))
+}

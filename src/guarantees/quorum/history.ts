@@ -1,0 +1,137 @@
+/**
+ * A copy of a quorum map or set with its latest changes, so that a peer receives only those that it lacks.
+ *
+ * A state follows from the dots that it has seen. So a hash of these dots names a version on every node, in 8 bytes for
+ * any number of writers.
+ */
+
+import { heapSize } from '../../core/base/heap-size'
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  type Runs,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { countReplicas, eachReplica, getOf } from '../../core/clock/replica-map'
+import { hashWriter } from '../../core/codec/hash-writer'
+import { diff } from '../../replica/diff'
+import { merge } from '../../replica/merge'
+import { type Delta, type DeltaLink, emptyDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+
+/** A whole copy, or some changes of it. */
+export type Rows = Delta<AnyCrdt>
+
+/** The changes that a copy contains. */
+export interface Version {
+  readonly seen: CausalContext
+  /** The sum of the hashes of each writer's dots, in 52 bits. */
+  readonly hash: number
+}
+
+interface Entry {
+  /** The hash of the version before it. */
+  readonly base: number
+  readonly rows: Rows
+}
+
+/** A copy with two generations of changes, newest first. */
+export interface History extends Version {
+  readonly copy: Rows
+  readonly young: DeltaLink<Entry> | null
+  readonly old: DeltaLink<Entry> | null
+  /** The memory that the young generation may still grow by. */
+  readonly room: number
+}
+
+const hashes = 0x10_0000_0000_0000
+/**
+ * A generation takes half the memory of its copy, or 16 KB. A peer that missed more pays little more for the whole
+ * copy.
+ */
+const generationBytes = (copy: Rows): number => Math.max(heapSize(copy) / 2, 16_384)
+
+/** The version of an empty copy. */
+export const noVersion: Version = { seen: /* @__PURE__ */ emptyContext(), hash: 0 }
+
+function hashOf(id: ReplicaId, runs: Runs | undefined): number {
+  if (runs === undefined) return 0
+  const writer = hashWriter(0)
+  writer.id(id)
+  for (const end of runs) writer.uint(end)
+  const { low, high } = writer.lanes()
+  return (high >>> 12) * 0x1_0000_0000 + low
+}
+
+/** Returns a version with more dots. O(writers of these dots). */
+export function versionWith(before: Version, dots: CausalContext, seen = joinContexts(before.seen, dots)): Version {
+  let { hash } = before
+  eachReplica(dots, (_, id) => {
+    hash = (hash + hashOf(id, getOf(seen, id))) % hashes
+    hash = (hash + hashes - hashOf(id, getOf(before.seen, id))) % hashes
+  })
+  return { seen, hash }
+}
+
+/** Returns a history without changes. */
+export function historyOf(type: AnyCrdt, copy: Rows = { ...emptyDelta(type), names: false }): History {
+  return { ...versionWith(noVersion, copy.seen, copy.seen), copy, young: null, old: null, room: generationBytes(copy) }
+}
+
+/**
+ * Merges rows into a history. Returns the history itself if nothing is new.
+ *
+ * @throws ForkedReplicaError
+ */
+export function extended(type: AnyCrdt, before: History, given: Rows): History {
+  const copy = merge(type, before.copy, given)
+  if (copy === before.copy) return before
+  if (before.hash === noVersion.hash) return historyOf(type, copy)
+  // Otherwise it has content that is not new, or that was removed before it came.
+  const isNews = contextsDisjoint(before.seen, given.seen) && contextsDisjoint(before.copy.ahead, given.seen)
+  const rows = isNews ? given : diff(type, copy, before.copy)
+  const isFull = before.room < 0
+  return {
+    ...versionWith(before, rows.seen, copy.seen),
+    copy,
+    young: { delta: { base: before.hash, rows }, next: isFull ? null : before.young },
+    old: isFull ? before.young : before.old,
+    room: (isFull ? generationBytes(copy) : before.room) - heapSize(rows),
+  }
+}
+
+function* entriesOf({ young, old }: History): Iterable<Entry> {
+  for (const list of [young, old]) for (let link = list; link !== null; link = link.next) yield link.delta
+}
+
+/**
+ * Returns the changes after the latest of some versions, oldest first; undefined unless the copy has recently been one.
+ */
+export function changesAfter(history: History, ...known: readonly number[]): readonly Rows[] | undefined {
+  const changes: Rows[] = []
+  if (known.includes(history.hash)) return changes
+  for (const { base, rows } of entriesOf(history)) {
+    changes.push(rows)
+    if (known.includes(base)) return changes.reverse()
+  }
+  return undefined
+}
+
+/**
+ * Returns the changes that another copy lacks, oldest first; undefined if some are too old. They are only valid
+ * together.
+ */
+export function changesBeyond(history: History, seen: CausalContext): readonly Rows[] | undefined {
+  const changes: Rows[] = []
+  let missing = subtractContexts(history.seen, seen)
+  for (const { rows } of entriesOf(history)) {
+    if (countReplicas(missing) === 0) break
+    if (!contextLeq(rows.seen, seen)) changes.push(rows)
+    missing = subtractContexts(missing, rows.seen)
+  }
+  return countReplicas(missing) === 0 ? changes.reverse() : undefined
+}

@@ -1,0 +1,119 @@
+/**
+ * The records of quorum fields. Each has a snapshot, and a map or set also has a numbered log of the changes since.
+ *
+ * A snapshot replaces the log once that costs as much, so a change saves about twice its own size.
+ */
+
+import { DecodeError } from '../../core/codec/decode-error'
+import { champGet, champSet } from '../../core/collections/champ'
+import { persist, persistVote } from '../../node/effects'
+import { schemasOf } from '../../node/schema/state'
+import { ForkedReplicaError } from '../../replica/chain'
+import type { Schemas } from '../../types/contract'
+import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'
+import type { Copies, Copy } from './copy'
+import { changesAfter, extended, type History, historyOf, type Rows } from './history'
+import type { FieldRecords, Kept, QuorumContext, QuorumDatum } from './state'
+
+/** No field has a name that starts like this. */
+export const logMark = '\u0001'
+/** Each record counts as this large at least, which limits their number. */
+const recordBytesMin = 512
+
+const logName = (key: string, number: number): string => `${recordPrefix}${logMark}${number} ${key}`
+
+/** Returns the key of the field that a record belongs to; undefined for a record of another part. */
+export function fieldOfRecord(name: string): string | undefined {
+  if (!name.startsWith(recordPrefix)) return undefined
+  return name.slice(name.startsWith(recordPrefix + logMark) ? name.indexOf(' ') + 1 : recordPrefix.length)
+}
+
+/** Returns the copy or the changes in a record. Throws `DecodeError`. */
+export function copiesIn({ decode }: Copies, name: string, bytes: Uint8Array, schemas: Schemas | undefined): Copy[] {
+  const encoded = name.startsWith(recordPrefix + logMark) ? decodeLog(bytes) : [decodeRecord(bytes).copy]
+  return encoded.map(each => decode(each, {}, schemas))
+}
+
+/** A copy, with its history if it is a map or set. */
+export interface Held {
+  readonly copy: Copy | undefined
+  readonly history?: History | undefined
+}
+
+export function heldBy({ quorum }: QuorumContext, key: string): Held {
+  return { copy: champGet(quorum.replica.copies, key), history: champGet(quorum.kept, key)?.history }
+}
+
+/** Merges copies into one that is held. Throws `ForkedReplicaError`. */
+export function heldWith({ declared: { type }, copies }: QuorumDatum, held: Held, offered: readonly Copy[]): Held {
+  if (!type.isKeyed)
+    return { copy: offered.reduce<Copy | undefined>((sum, each) => (sum ? copies.join(sum, each) : each), held.copy) }
+  const start = held.history ?? historyOf(type)
+  const history = (offered as readonly Rows[]).reduce((sum, rows) => extended(type, sum, rows), start)
+  return history === start ? held : { copy: history.copy, history }
+}
+
+function hold(context: QuorumContext, key: string, { copy, history }: Held, log: Omit<Kept, 'history'>): void {
+  const { replica, kept } = context.quorum
+  if (copy === undefined) return
+  context.quorum = {
+    ...context.quorum,
+    replica: { ...replica, copies: champSet(replica.copies, key, copy) },
+    kept: history ? champSet(kept, key, { ...log, history }) : kept,
+  }
+}
+
+/** Holds a newer copy, and saves it. Only a hosted field has terms. */
+export function saveCopy(
+  context: QuorumContext,
+  key: string,
+  { encode }: Copies,
+  next: Held,
+  given: FieldTerms | undefined,
+): void {
+  const before = champGet(context.quorum.kept, key)
+  const terms = JSON.stringify(given)
+  const changes = before && before.terms === terms && next.history && changesAfter(next.history, before.history.hash)
+  const record = changes && encodeLog(changes.map(encode))
+  if (before && record && costOf(record) <= before.room) {
+    persistVote(context, logName(key, before.records), record)
+    hold(context, key, next, { records: before.records + 1, room: before.room - costOf(record), terms })
+    return
+  }
+  const snapshot = encodeRecord(encode(next.copy as Copy), given)
+  persistVote(context, recordPrefix + key, snapshot)
+  // From the end, so that a crash leaves no gap.
+  for (let number = (before?.records ?? 0) - 1; number >= 0; number--) persist(context, logName(key, number), undefined)
+  hold(context, key, next, { records: 0, room: snapshot.length, terms })
+}
+
+const costOf = ({ length }: Uint8Array): number => Math.max(length, recordBytesMin)
+
+/**
+ * Holds the copy in the records of a field. Returns an error instead if they are unreadable, incomplete or
+ * contradictory.
+ */
+export function loadCopy(
+  context: QuorumContext,
+  key: string,
+  datum: QuorumDatum,
+  records: FieldRecords,
+): DecodeError | ForkedReplicaError | undefined {
+  let held: Held = { copy: undefined }
+  let [room, terms] = [0, undefined as string | undefined]
+  for (let number = -1; number < records.size - 1; number++) {
+    const name = number < 0 ? recordPrefix + key : logName(key, number)
+    const bytes = records.get(name)
+    if (bytes === undefined) return new DecodeError('truncated', 0, `the record ${name}`, 'a later one')
+    try {
+      held = heldWith(datum, held, copiesIn(datum.copies, name, bytes, schemasOf(context)))
+    } catch (error) {
+      if (error instanceof DecodeError || error instanceof ForkedReplicaError) return error
+      throw error
+    }
+    if (number < 0) [room, terms] = [bytes.length, JSON.stringify(decodeRecord(bytes).terms)]
+    else room -= costOf(bytes)
+  }
+  hold(context, key, held, { records: records.size - 1, room, terms })
+  return undefined
+}

@@ -1,0 +1,107 @@
+/**
+ * Turns the asks of a round into messages, and messages into its answers. Reads of maps and sets go through the cache
+ * (`cache.ts`).
+ */
+
+import { champGet } from '../../core/collections/champ'
+import { votersOf } from '../../node/members'
+import type { AskName } from '../../node/node-message'
+import { schemasOf } from '../../node/schema/state'
+import type { QuorumAnswer, QuorumAsk } from '../../quorum/quorum-ask'
+import type { Versioning } from '../../quorum/versioning'
+import { encodeChanges } from './answers'
+import { type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor, startsRepair } from './cache'
+import type { ChangesMessage, CopyAsk, QuorumMessage } from './codec'
+import type { Copy, Made } from './copy'
+import { noVersion, type Rows } from './history'
+import { datumOf, termsFor } from './hosted'
+import type { Held } from './records'
+import type { QuorumSettings } from './replica'
+import type { QuorumContext, QuorumDatum, QuorumRun } from './state'
+
+const countsFindings = ({ declared }: QuorumDatum, made: Made | undefined): boolean =>
+  declared.type.isKeyed === true && made === undefined
+
+/** Returns the join of a round that writes `made`, or that reads. */
+export function joinFor(datum: QuorumDatum, made: Made | undefined): Versioning<Copy> {
+  return countsFindings(datum, made) ? (joinFindings as unknown as Versioning<Copy>) : datum.copies.join
+}
+
+/** Returns the copy in the result of such a round. */
+export function heldIn(datum: QuorumDatum, made: Made | undefined, result: Copy | undefined): Held {
+  if (result === undefined || !countsFindings(datum, made)) return { copy: result }
+  const { history } = result as Finding
+  return { copy: history.copy, history }
+}
+
+/** Returns the message for an ask; undefined for a background repair that is left out. */
+export function askFor(
+  context: QuorumContext,
+  datum: QuorumDatum,
+  { key, epoch, work, made }: QuorumRun,
+  to: string,
+  name: AskName,
+  ask: QuorumAsk<Copy>,
+): CopyAsk | undefined {
+  const { declared, copies } = datum
+  const terms = termsFor(context, to, key, datum)
+  const about = { to: 'quorum', name, epoch, key, ...(terms && { terms }) } as const
+  if (ask.kind === 'read')
+    return {
+      ...about,
+      kind: 'read',
+      ...(declared.type.isKeyed && { known: knownFor(context, key, declared.type, to) }),
+    }
+  const { copy, history } = heldIn(datum, made, ask.versioned)
+  // A transfer also reaches members that have lost the version that they last answered with.
+  if (history !== undefined && work.kind !== 'transfer') {
+    if (declared.repair === 'background' && !startsRepair(context, key, to, history)) return undefined
+    const repair = repairFor(context, key, to, history)
+    const changes = repair && encodeChanges(copies, repair.changes)
+    if (repair && changes) return { ...about, kind: 'repair', base: repair.base, copies: changes }
+  }
+  return { ...about, kind: 'write', copy: copies.encode(copy as Copy) }
+}
+
+type Received = ReturnType<typeof receiveAnswer>
+
+/**
+ * Adds the changes that a member has sent to the cache, if this node reads their field. Throws if they do not decode or
+ * merge.
+ */
+export function receiveChanges(
+  context: QuorumContext,
+  { data, limits }: QuorumSettings,
+  from: string,
+  { key, hash, isWhole, copies: encoded }: Pick<ChangesMessage, 'key' | 'isWhole' | 'copies'> & { hash?: number },
+  isLate: boolean,
+): Received {
+  if (!champGet(context.quorum.caches, key) || !votersOf(context.members).includes(from)) return 'outdated'
+  const { declared, copies } = datumOf(context, data, key)
+  const rows = () => encoded.map(bytes => copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
+  return receiveAnswer(context, key, declared.type, from, { hash, isWhole, isLate, rows })
+}
+
+/** Returns undefined for a refusal. Throws if a copy does not decode or merge. */
+export function answerOf(
+  context: QuorumContext,
+  settings: QuorumSettings,
+  from: string,
+  { key, epoch, made }: QuorumRun,
+  message: Exclude<QuorumMessage, CopyAsk>,
+): QuorumAnswer<Copy> | Exclude<Received, Finding> | undefined {
+  const { kind } = message
+  if (kind === 'refusal') noteRefusal(context, key, from)
+  if (kind === 'refusal' || kind === 'denied') return undefined
+  if (kind === 'stored') return { kind, epoch, durability: 'durable' }
+  const datum = datumOf(context, settings.data, key)
+  const copy = kind === 'found' ? message.copy : undefined
+  if (!countsFindings(datum, made)) {
+    if (kind === 'changes') return undefined
+    return { kind: 'found', epoch, found: copy && datum.copies.decode(copy, settings.limits, schemasOf(context, from)) }
+  }
+  const answer = kind === 'changes' ? message : { isWhole: true, copies: copy ? [copy] : [] }
+  const finding = receiveChanges(context, settings, from, { ...answer, key }, false)
+  if (typeof finding === 'string') return finding
+  return { kind: 'found', epoch, found: finding.history.hash === noVersion.hash ? undefined : finding }
+}
