@@ -139,9 +139,17 @@ export interface Voting {
 export interface PeerTiming {
   /** Its latest answer times, the newest last. */
   readonly samplesMs: readonly number[]
-  /** The asks that it has not answered. `sentMs` is undefined if an answer would not show how long it took. */
-  readonly asks: readonly { readonly attempt: number; readonly call: number; readonly sentMs: number | undefined }[]
-  readonly isConnected: boolean
+  /** The asks that it has not answered, oldest first. */
+  readonly asks: readonly TimedAsk[]
+}
+
+interface TimedAsk {
+  readonly attempt: number
+  readonly call: number
+  /** Undefined if an answer would not show how long it took. */
+  readonly sentMs: number | undefined
+  /** The longest time that an answer counts as. It doubles with each later ask: without those, this process may have slept. */
+  readonly mostMs: number
 }
 
 /** The size limits of a store, for one message and for all its data. */

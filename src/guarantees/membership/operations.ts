@@ -31,8 +31,8 @@ export interface Run {
 /** What a part does with the effects of one step of its operation. */
 export interface RunHost<Ask, Value> {
   readonly part: string
-  /** Stretches its timers. 1 if left out. */
-  readonly slowdown?: number
+  /** Replaces the length of a timer that the operation sets. */
+  readonly timerMs?: (afterMs: number) => number
   ask(to: string, name: AskName, ask: Ask): void
   done(outcome: Outcome<Value>): void
 }
@@ -61,11 +61,11 @@ export function carryOutRun<Ask, Value>(
   context: StepContext,
   { id: operation, attempt }: Run,
   effects: readonly OperationEffect<Ask, Value>[],
-  { part, slowdown = 1, ask, done }: RunHost<Ask, Value>,
+  { part, timerMs, ask, done }: RunHost<Ask, Value>,
 ): void {
   runEffects(effects, {
     ask: (to, call, what) => ask(to, { operation, attempt, call }, what),
-    setTimer: (name, afterMs) => setTimer(context, [part, 'run', attempt, name], afterMs * slowdown),
+    setTimer: (name, afterMs) => setTimer(context, [part, 'run', attempt, name], timerMs?.(afterMs) ?? afterMs),
     cancelTimer: name => cancelTimer(context, [part, 'run', attempt, name]),
     note: text => note(context, text),
     done,

@@ -20,12 +20,12 @@ export interface Timed {
   readonly deadlineAtMs?: number | undefined
 }
 
-type Node = Pick<NodeState, 'self' | 'members' | 'voting'>
+type Node = Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>
 
-/** An outlier, such as a paused process, is forgotten after this many answers. */
+/** The usual time is the median of this many answers. */
 const samplesMax = 5
 const sampleMsMax = 60_000
-/** Asks that are never answered are forgotten after this many others. */
+/** Of the asks that are under way, this many are timed. */
 const asksMax = 16
 /** The shortest wait for an answer. */
 export const answerMsMin = 200
@@ -35,10 +35,17 @@ const retryMsMax = 2000
 export const connectedSilenceMs = 10_000
 export const absentSilenceMs = 2400
 
-const unmeasured: PeerTiming = { samplesMs: [], asks: [], isConnected: false }
+function timingOf({ voting: { timings }, outbox }: Node, peer: string): PeerTiming {
+  const known = timings && champGet(timings, peer)
+  if (known !== undefined) return known
+  const handshakeMs = outbox.contacts.get(peer)?.event.roundTripMs
+  return { samplesMs: handshakeMs === undefined ? [] : [handshakeMs], asks: [] }
+}
 
-function timingOf({ voting: { timings } }: Node, peer: string): PeerTiming {
-  return (timings && champGet(timings, peer)) ?? unmeasured
+function forget(context: StepContext, peer: string): void {
+  const { voting } = context
+  if (voting.timings && champGet(voting.timings, peer))
+    context.voting = votingWith(voting, { timings: champDelete(voting.timings, peer) })
 }
 
 function setTiming(context: StepContext, peer: string, timing: PeerTiming): void {
@@ -51,53 +58,54 @@ const withSample = (samplesMs: readonly number[], ms: number): readonly number[]
   Math.min(ms, sampleMsMax),
 ]
 
-/** Starts to measure a new connection. Call it from the hook `connected`. */
-export function recordConnected(context: StepContext, { peer, roundTripMs }: Connected): void {
-  setTiming(context, peer, { samplesMs: roundTripMs === undefined ? [] : [roundTripMs], asks: [], isConnected: true })
+/** Forgets what was measured on an earlier connection. Call it from the hook `connected`. */
+export function recordConnected(context: StepContext, { peer }: Connected): void {
+  forget(context, peer)
 }
 
 /** Forgets a client, and keeps the samples of a member. Call it from the hook `disconnected`. */
 export function recordDisconnected(context: StepContext, peer: string): void {
-  const { voting, members } = context
-  if (votersOf(members).includes(peer))
-    setTiming(context, peer, { samplesMs: timingOf(context, peer).samplesMs, asks: [], isConnected: false })
-  else if (voting.timings) context.voting = votingWith(voting, { timings: champDelete(voting.timings, peer) })
+  if (!votersOf(context.members).includes(peer)) forget(context, peer)
 }
 
 /** Records an answer time that the caller has measured itself. */
 export function recordSample(context: StepContext, peer: string, ms: number): void {
-  const { samplesMs, asks, isConnected } = timingOf(context, peer)
-  setTiming(context, peer, { samplesMs: withSample(samplesMs, ms), asks, isConnected })
+  const { samplesMs, asks } = timingOf(context, peer)
+  setTiming(context, peer, { samplesMs: withSample(samplesMs, ms), asks })
 }
 
 /** Records that an ask is sent now, perhaps again. */
 export function recordAsk(context: StepContext, peer: string, { attempt, call }: AskName): void {
-  const { samplesMs, asks, isConnected } = timingOf(context, peer)
-  const others = asks.filter(ask => ask.attempt !== attempt || ask.call !== call)
-  const isRepeated = others.length < asks.length
+  const nowMs = context.moment.monotonicMs
+  const { samplesMs, asks: before } = timingOf(context, peer)
+  const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
+  const at = asks.findIndex(ask => ask.attempt === attempt && ask.call === call)
+  if (at < 0) {
+    // The oldest stay, or a busy peer would never be measured.
+    if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
+    asks.push({ attempt, call, sentMs: nowMs, mostMs: 2 * answerWaitMs(context, [peer]) })
+  }
   // A connection loses nothing, so the answer belongs to the first copy. Elsewhere it may belong to either (Karn's rule).
-  if (isRepeated && isReached(context, peer)) return
-  const sentMs = isRepeated ? undefined : context.moment.monotonicMs
-  setTiming(context, peer, { samplesMs, asks: [...others.slice(1 - asksMax), { attempt, call, sentMs }], isConnected })
+  else if (!isReached(context, peer)) asks[at] = { attempt, call, sentMs: undefined, mostMs: 0 }
+  setTiming(context, peer, { samplesMs, asks })
 }
 
-/** Records any answer to an ask. Returns true if it was the first one. */
-export function recordAnswer(context: StepContext, peer: string, { attempt, call }: AskName): boolean {
-  const { samplesMs, asks, isConnected } = timingOf(context, peer)
+/** Records any answer to an ask. Earlier asks without an answer are no longer timed. */
+export function recordAnswer(context: StepContext, peer: string, { attempt, call }: AskName): void {
+  const { samplesMs, asks } = timingOf(context, peer)
   const asked = asks.find(ask => ask.attempt === attempt && ask.call === call)
-  if (asked === undefined) return false
+  if (asked === undefined) return
+  const { sentMs, mostMs } = asked
+  const tookMs = sentMs === undefined ? undefined : Math.min(mostMs, context.moment.monotonicMs - sentMs)
   setTiming(context, peer, {
-    samplesMs:
-      asked.sentMs === undefined ? samplesMs : withSample(samplesMs, context.moment.monotonicMs - asked.sentMs),
-    asks: asks.filter(ask => ask !== asked),
-    isConnected,
+    samplesMs: tookMs === undefined ? samplesMs : withSample(samplesMs, tookMs),
+    asks: asks.slice(asks.indexOf(asked) + 1),
   })
-  return true
 }
 
 /** Returns true for this node, and for a peer whose connection is open. */
 export function isReached(node: Node, peer: string): boolean {
-  return peer === node.self || timingOf(node, peer).isConnected
+  return peer === node.self || node.outbox.contacts.get(peer) !== undefined
 }
 
 /** Returns the time that a peer usually takes to answer: the median of its samples, or 0 without any. */
@@ -116,14 +124,19 @@ export function majorityTripMs(node: Node): number {
 }
 
 /**
- * Returns how long to wait for an answer from these peers before asking again: twice their slowest recent answer.
+ * Returns how long to wait for an answer from these peers before asking again: twice the usual or the last time of the slowest.
  *
- * @param misses how often in a row the wait was in vain. From the second time on, it doubles.
+ * @param misses how often in a row the wait was in vain. From the second time on it doubles, since a connection loses nothing.
+ * Without a connection, asks may well be lost, and it doubles every twelfth time.
  */
 export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, leastMs = answerMsMin): number {
   let waitMs = leastMs
-  for (const peer of peers) for (const ms of timingOf(node, peer).samplesMs) waitMs = Math.max(waitMs, 2 * ms)
-  return Math.ceil(Math.min(waitMs * 2 ** Math.max(0, misses - 1), Math.max(retryMsMax, 2 * waitMs)))
+  for (const peer of peers)
+    waitMs = Math.max(waitMs, 2 * roundTripMs(node, peer), 2 * (timingOf(node, peer).samplesMs.at(-1) ?? 0))
+  const isConnected = misses > 1 && peers.some(peer => peer !== node.self && isReached(node, peer))
+  const doublings =
+    isConnected || peers.every(peer => peer === node.self) ? Math.max(0, misses - 1) : Math.floor(misses / 12)
+  return Math.ceil(Math.min(waitMs * 2 ** doublings, Math.max(retryMsMax, 2 * waitMs)))
 }
 
 /**

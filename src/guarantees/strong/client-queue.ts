@@ -15,10 +15,13 @@ import { isSameAsk } from '../../node/wire/ask-name'
 import { ballotOf } from '../../quorum/ballot'
 import type { CasRow, CasState } from '../../quorum/cas-state'
 import { ownId } from '../membership/operations'
+import { roundTripMs } from '../membership/round-trips'
 import { dropRelays } from './forward'
 import { deniesHidden } from './hidden-entries'
+import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from './leader'
 import { membersFromJson } from './members-register'
 import type { StrongAnswer, StrongMessage } from './messages'
+import { queuedNoticeMs } from './patience'
 import { enqueue, isOwnChange, pump, receiveStrong } from './proposer'
 import type { RegisterValue } from './register-value'
 import { isSameState } from './round'
@@ -35,21 +38,13 @@ import {
 
 /** How often a busy queue is checked. */
 const lookMs = 50
-/** How long a turn lasts at most: so many times as long as turns have taken lately, within these bounds. */
+/** How long a turn lasts while others wait: so many times as long as turns have taken lately, within these bounds. */
 const turnTimes = 8
 const turnMs = { least: 50, most: 500 }
-/** How long others go before a peer that was silent in its turn. */
+/** How long others go before a peer that was silent in its turn, at least. */
 const silentMs = 1000
-/**
- * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon it has stopped when
- * nothing more comes. Members that all went on at once would void each other's rounds.
- */
-const leadMs = 600
-const restMs = 150
 /** How long a peer that asks all members may take to accept the offer of one of them. Else all would look at once. */
 const offerMs = 5
-/** How often those who wait are told so. */
-const toldMs = 1000
 /** So many changes in a round: a register remembers 128 of them. */
 const madeMax = 64
 /** Of so many it is remembered that they must make a change again. */
@@ -68,6 +63,8 @@ const emptyQueue: ClientQueue = {
   tookMs: turnMs.most / turnTimes,
   slow: new Map(),
   other: undefined,
+  leader: undefined,
+  lookedMs: 0,
   isTimed: false,
 }
 
@@ -162,6 +159,9 @@ function followLeader(
   state: CasState<RegisterValue> | undefined,
   isRound: boolean,
 ): void {
+  const before = queueOf(context, key).leader
+  const leader = isRound ? leaderAfterRound(context, key, from) : before
+  if (leader !== before) setQueue(context, key, { leader })
   if (!context.strong.queues.has(key)) return
   const { monotonicMs: lastMs } = context.moment
   const { other, newest, base } = queueOf(context, key)
@@ -169,21 +169,20 @@ function followLeader(
   // A round that is under way finds it out by itself.
   if (!isKnown && under(context, key).round === undefined) beginWith(context, key, undefined)
   if (!isRound) return
-  const isSame = other?.name === from && lastMs - other.lastMs < restMs
+  const isSame = other?.name === from && lastMs - other.lastMs < restMs(context)
   setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
 }
 
 /** How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask comes first. */
-function waitMs(
-  { moment: { monotonicMs: now } }: StrongContext,
-  { other, waiting, readers, early, made }: ClientQueue,
-): number {
+function waitMs(context: StrongContext, { other, waiting, readers, early, made }: ClientQueue): number {
+  const now = context.moment.monotonicMs
   const [reader] = readers
   if (reader?.asksAll && waiting.length + early.length + made.length === 0 && readers.every(({ asksAll }) => asksAll))
     return Math.max(0, reader.sinceMs + offerMs - now)
   if (other === undefined || [...early, ...made, ...readers].some(({ asksAll }) => asksAll)) return 0
   const oldestMs = now - Math.min(now, ...[waiting, readers, early].flatMap(([first]) => first?.sinceMs ?? []))
-  return Math.max(0, Math.min(other.sinceMs + leadMs - Math.min(leadMs / 2, oldestMs / 8), other.lastMs + restMs) - now)
+  const ledMs = leadMs(context) - Math.min(leadMs(context) / 2, oldestMs / 8)
+  return Math.max(0, Math.min(other.sinceMs + ledMs, other.lastMs + restMs(context)) - now)
 }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
@@ -200,18 +199,20 @@ function giveWay(context: StrongContext, key: string, { made, readers }: RoundWo
 }
 
 /** Whose turn is next. A peer that was silent in its last one waits until nobody else does. */
-function nextOf({ moment }: StrongContext, { waiting, slow }: ClientQueue): QueuedClient | undefined {
-  const isSilent = ({ from }: QueuedClient) => {
-    const known = slow.get(from)
-    return known !== undefined && known.tookMs === undefined && moment.monotonicMs - known.sinceMs < silentMs
+function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | undefined {
+  const isSilent = (client: QueuedClient) => {
+    const known = queue.slow.get(client.from)
+    if (known === undefined || known.tookMs !== undefined) return false
+    return context.moment.monotonicMs - known.sinceMs < Math.max(silentMs, 2 * limitMs(context, queue, client))
   }
-  return waiting.find(each => !isSilent(each)) ?? waiting[0]
+  return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
 
-/** How long a turn may last. A peer on a slow line gets twice the time that it has taken before. */
-function limitMs({ tookMs, slow }: ClientQueue, { from }: QueuedClient): number {
-  const wantedMs = Math.max(turnMs.least, turnTimes * tookMs, 2 * (slow.get(from)?.tookMs ?? 0))
-  return Math.min(turnMs.most, wantedMs)
+/** How long a turn may last while others wait. A peer on a slow link gets twice the time of its last turn, or of its round trip. */
+function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, via }: QueuedClient): number {
+  const usualMs = Math.min(turnMs.most, Math.max(turnMs.least, turnTimes * tookMs))
+  const ownMs = slow.get(from)?.tookMs ?? roundTripMs(context, via ?? from)
+  return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
 }
 
 /** A peer has answered, in its turn or after it. */
@@ -235,13 +236,13 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
   setQueue(context, key, { holder: undefined, slow: slow.set(from, { sinceMs, tookMs: undefined }) })
 }
 
-/** Gives the next one its turn, and begins the next round, as far as that is possible now. */
-export function advance(context: StrongContext, key: string): void {
+/** Gives the next one its turn, and begins the next round, as far as that is possible now. `isDue` puts it before this member. */
+export function advance(context: StrongContext, key: string, isDue = false): void {
   const { round, isOwn } = under(context, key)
   let queue = queueOf(context, key)
   const first = nextOf(context, queue)
   // Changes of this member itself come between rounds, so nobody builds on what is before them.
-  if (first !== undefined && queue.newest && !queue.holder && !isOwn && queue.made.length < madeMax) {
+  if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < madeMax) {
     setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
       holder: { ...first, sinceMs: context.moment.monotonicMs },
@@ -253,9 +254,9 @@ export function advance(context: StrongContext, key: string): void {
   const mustLook = newest === undefined && waiting.length + early.length > 0
   const isWanted = round === undefined && (mustLook || made.length > 0 || readers.length > 0)
   const laterMs = isWanted ? waitMs(context, queue) : 0
-  if (laterMs > 0) setTimer(context, ['strong', 'queue', key], Math.ceil(laterMs))
+  if (laterMs > 0) setTimer(context, ['strong', 'queue', key], Math.min(lookMs, Math.ceil(laterMs)))
   else if (isWanted) {
-    setQueue(context, key, { base: newest, made: [], readers: [] })
+    setQueue(context, key, { base: newest, made: [], readers: [], leader: undefined })
     const work: RoundWork = { kind: 'round', base, next: newest, made, readers }
     enqueue(context, { id: ownId(context), key, work, isRetry: false })
   } else if (isOwn) pump(context, key)
@@ -303,29 +304,35 @@ function beginWith(context: StrongContext, key: string, state: CasState<Register
 export function followOwn(context: StrongContext, { run, outcome }: Ended): void {
   const { key } = run
   if (!context.strong.queues.has(key)) return
-  const { holder, made } = queueOf(context, key)
-  const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
-  if (holder === undefined && made.length === 0 && under(context, key).round === undefined)
+  const { holder, made, early } = queueOf(context, key)
+  // A leader shows only a part of the rows.
+  const agreed = outcome.kind === 'ok' && run.proxies === undefined ? outcome.value.hint.promised?.state : undefined
+  // Early changes wait for a round, which looks only while no state is known.
+  if (holder === undefined && made.length + early.length === 0 && under(context, key).round === undefined)
     setQueue(context, key, { base: agreed, newest: agreed })
-  advance(context, key)
+  advance(context, key, run.work.kind === 'update' && !context.strong.running.some(each => each.key === key))
 }
 
 /** Looks whose turn has lasted too long, and tells those who wait that they are not forgotten. */
 export function lookAtQueue(context: StrongContext, key: string): void {
   const now = context.moment.monotonicMs
   const queue = queueOf(context, key)
-  const { holder, seen } = queue
-  setQueue(context, key, { isTimed: false, seen: holder })
+  const { holder, seen, lookedMs } = queue
+  setQueue(context, key, { isTimed: false, seen: holder, lookedMs: now })
   // Where this process was held up itself, what the peer has answered may still wait.
-  if (holder !== undefined && holder === seen && now - holder.sinceMs >= limitMs(queue, holder))
-    endTurn(context, key, holder)
+  if (holder !== undefined && holder === seen) {
+    const isAwaited = queue.waiting.length > 0 || under(context, key).isOwn
+    if (now - holder.sinceMs >= (isAwaited ? limitMs(context, queue, holder) : slowTurnMsMax))
+      endTurn(context, key, holder)
+  }
   advance(context, key)
   const { round } = under(context, key)
-  const { waiting, made, readers, isTimed } = queueOf(context, key)
-  const all = [...waiting, ...made, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
+  const { waiting, made, early, readers, isTimed } = queueOf(context, key)
+  const all = [...waiting, ...made, ...early, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
   for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
     // Soon for the first time, then once in a while.
-    if ((now - sinceMs) % toldMs < lookMs * 1.5)
+    const noticesAt = (ms: number) => (ms <= sinceMs ? -1 : Math.floor((ms - sinceMs) / queuedNoticeMs))
+    if (noticesAt(now) > noticesAt(lookedMs))
       send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'queued', name })
   }
   if (all.length > 0 && !isTimed) {
@@ -334,9 +341,9 @@ export function lookAtQueue(context: StrongContext, key: string): void {
   }
 }
 
-/** Whether the other members seem to answer. Else clients are not kept from asking another member. */
-function hasMajority({ strong }: StrongContext, key: string): boolean {
-  return !strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
+/** Whether the other members seem to answer, or this one's own disk is as slow. Else clients are not kept from asking another member. */
+function hasMajority({ strong, voting, saved }: StrongContext, key: string): boolean {
+  return voting.token > saved || !strong.running.some(run => run.key === key && run.patience.misses > 1)
 }
 
 /** A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False for anything else. */

@@ -13,15 +13,18 @@ import { isReachable } from '../../node/sync/queries'
 import { ballotOf, noBallot } from '../../quorum/ballot'
 import { emptyCasState } from '../../quorum/cas-state'
 import { deny } from '../membership/operations'
+import { answerWaitMs, recordAsk } from '../membership/round-trips'
 import { filteredChange, isReadOnly, standingOf } from './change-filter'
 import { deniesHidden } from './hidden-entries'
 import type { StrongMessage } from './messages'
+import { queuedNoticeMs } from './patience'
 import type { StrongContext } from './state'
 import { type Relay, type StrongSettings, strongWith } from './state'
 
-/** After so long without an answer a member counts as silent, and for how long. */
+/** After so long without an answer a member counts as silent, at least. */
 const silentMs = 400
-const avoidMs = 2000
+/** How long nothing is passed on to a silent member. */
+const avoidMs = (context: StrongContext, member: string) => Math.max(2000, 2 * answerWaitMs(context, [member]))
 const relaysMax = 10_000
 /** How often silent members are looked for. */
 const lookMs = 200
@@ -48,8 +51,13 @@ export function passesOn(
   // It has asked another member before, which was silent.
   if (before === undefined && name.call > 1) return false
   const now = moment.monotonicMs
-  const isSilent = before !== undefined && !before.isAnswered && now - before.sinceMs >= silentMs
-  const avoided = new Map(isSilent ? [...strong.avoided, [before.to, now + avoidMs]] : strong.avoided)
+  const isSilent =
+    before !== undefined &&
+    !before.isAnswered &&
+    now - before.sinceMs >= answerWaitMs(context, [before.to], 0, silentMs)
+  const avoided = new Map(
+    isSilent ? [...strong.avoided, [before.to, now + avoidMs(context, before.to)]] : strong.avoided,
+  )
   const { sync } = context.eventual
   const to = voters.find(name => name === self || (isReachable(sync, name) && (avoided.get(name) ?? 0) <= now))
   const relays = new Map(strong.relays)
@@ -61,14 +69,18 @@ export function passesOn(
   }
   const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
   if (passed !== undefined) {
-    const isRead = message.ask.ballot.counter === 0
-    relays.set(id, { from, to, name, isRead, isAnswered: false, sinceMs: now, looks: 0, given: before?.given })
+    // A peer that must look again keeps its relay, so that its next ask joins the common queue.
+    const [isRead, isAnswered] = [message.ask.ballot.counter === 0, passed === 'outdated']
+    relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: now, looks: 0, given: before?.given })
     const [oldest] = relays.keys()
     if (relays.size > relaysMax && oldest !== undefined) relays.delete(oldest)
+  }
+  if (typeof passed === 'object') {
+    recordAsk(context, to, name)
     send<StrongMessage>(context, to, passed)
   } else if (before !== undefined) giveUp(context, before)
   context.strong = strongWith(context.strong, { relays, avoided })
-  if (passed !== undefined) lookLater(context)
+  if (typeof passed === 'object') lookLater(context)
   return true
 }
 
@@ -84,15 +96,18 @@ export function lookAtRelays(context: StrongContext): void {
   const relays = new Map(strong.relays)
   const avoided = new Map(strong.avoided)
   for (const [id, relay] of strong.relays) {
-    const { from, to, name, isAnswered, looks } = relay
+    const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
     // Time alone says nothing where this process was held up itself: then answers still wait.
-    if (looks < looksMax) {
+    if (looks < looksMax || moment.monotonicMs - sinceMs < answerWaitMs(context, [to])) {
+      // The peer cannot know how far the other member is.
+      if (looks % (queuedNoticeMs / lookMs) === looksMax)
+        send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
       relays.set(id, { ...relay, looks: looks + 1 })
       continue
     }
     relays.delete(id)
-    avoided.set(to, moment.monotonicMs + avoidMs)
+    avoided.set(to, moment.monotonicMs + avoidMs(context, to))
     mustLook(context, from, name)
   }
   context.strong = strongWith(strong, { relays, avoided, isRelayTimed: false })
@@ -109,14 +124,14 @@ function mustLook(context: StrongContext, from: string, name: Asked['name']): vo
   })
 }
 
-/** What is passed on of what a peer asks; undefined if it was answered here, since it may not write that, or must look again. */
+/** What is passed on of what a peer asks. It is answered here if it must look again (`outdated`), or may not write that (undefined). */
 function permitted(
   context: StrongContext,
   changeFilter: ChangeFilter,
   from: string,
   message: Asked,
   before: Relay | undefined,
-): Asked | undefined {
+): Asked | 'outdated' | undefined {
   const { key, name, ask } = message
   const held = context.strong.acceptors.get(key)?.value
   if (ask.kind === 'prepare') {
@@ -128,7 +143,7 @@ function permitted(
   const standing = found && standingOf(ask.value, name.operation, found)
   if (found === undefined || standing === 'outdated') {
     mustLook(context, from, name)
-    return undefined
+    return 'outdated'
   }
   if (standing !== 'next') return message
   const { data, reason } = filteredChange(context, changeFilter, { key, from, found, asked: ask.value })

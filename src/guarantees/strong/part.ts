@@ -12,7 +12,7 @@ import type { Groups } from '../../node/replicated/partial-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { RunTimer } from '../membership/operations'
 import { dropDamaged, isHiddenAsk, isHiddenRequest } from '../membership/operations'
-import { recordConnected, recordDisconnected } from '../membership/round-trips'
+import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
 import { loadAcceptors } from './acceptor'
 import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -20,7 +20,16 @@ import { strongCodec } from './codec'
 import { lookAtRelays } from './forward'
 import { deniesHidden, isRepeatedChange } from './hidden-entries'
 import type { StrongMessage, StrongRequest } from './messages'
-import { emptyStrong, endStrong, proxyLost, requestStrong, strongInNewEpoch, strongTimer } from './proposer'
+import {
+  emptyStrong,
+  endStrong,
+  memberConnected,
+  proxyLost,
+  requestStrong,
+  retry,
+  strongInNewEpoch,
+  strongTimer,
+} from './proposer'
 import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
 import { changedData } from './round'
 import type { Ended, StrongContext, StrongSettings, WithStrong } from './state'
@@ -60,6 +69,7 @@ export function agreedPart(
     },
     cancel: endStrong,
     message(context, from, message) {
+      if (!('key' in message)) recordAnswer(context, from, message.name)
       if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
         if (isHiddenAsk(context, groups, from, message)) return
         if (deniesHidden(context, from, message, context.strong.acceptors.get(message.key)?.value)) return
@@ -76,6 +86,7 @@ export function agreedPart(
     },
     connected(context, event) {
       recordConnected(context, event)
+      memberConnected(context, event.peer)
       if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
     },
     disconnected(context, peer) {
@@ -86,7 +97,7 @@ export function agreedPart(
     votesLost(context) {
       const lost = dropDamaged(context, 'strong/', context.strong.lost)
       context.strong = strongWith(context.strong, { lost, hints: new Map() })
-      for (const { attempt } of context.strong.running) strongTimer(context, ['strong', 'run', attempt, 'attempt'])
+      for (const run of context.strong.running) retry(context, run)
     },
     epochChanged: strongInNewEpoch,
     epochEntered(context) {

@@ -11,10 +11,10 @@ import { configurationOf } from '../../node/member-quorums'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import type { AskName } from '../../node/node-message'
-import { ballotOf, isSameBallot, noBallot } from '../../quorum/ballot'
-import type { CasAnswer, CasEvent, CasHint, CasOptions } from '../../quorum/cas-operation'
+import { type Ballot, isSameBallot, noBallot } from '../../quorum/ballot'
+import { type CasAnswer, type CasEvent, type CasOptions, casStateWith } from '../../quorum/cas-operation'
 import { casChange, casPrepared, casRead } from '../../quorum/cas-paxos'
-import { type CasChange, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { type CasChange, emptyCasState } from '../../quorum/cas-state'
 import { counts } from '../../quorum/counts'
 import type { RunTimer } from '../membership/operations'
 import {
@@ -28,9 +28,26 @@ import {
   removed,
   withRun,
 } from '../membership/operations'
+import { isReached, recordAsk } from '../membership/round-trips'
 import { askedForVote } from './acceptor'
+import { forgetLeader, isLeading, isLed, leaderFor } from './leader'
 import { changeOfMembers, renewal } from './members-register'
 import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './messages'
+import {
+  attemptMs,
+  backOffMs,
+  beforeRefusal,
+  heard,
+  holdBackMs,
+  isBackingOff,
+  isPatient,
+  missed,
+  newPatience,
+  outbidding,
+  queuedMs,
+  reasonToGiveUp,
+} from './patience'
+import { chooseProxy, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
 import type { RegisterValue } from './register-value'
 import { checkData } from './register-value'
 import { trimRows } from './results'
@@ -109,53 +126,49 @@ export function pump(context: StrongContext, key: string): void {
   // Else what clients have made would have to be made again.
   const queue = isOwnChange(next.work) ? queues.get(key) : undefined
   if (queue !== undefined && (queue.holder !== undefined || queue.made.length > 0)) return
+  // A client that waits has its turn between two changes of this member (`followOwn`).
+  if (queue?.waiting.length && context.strong.ended.some(({ run }) => run.key === key && run.work.kind === 'update'))
+    return
   context.strong = strongWith(context.strong, { waiting: waiting.filter(each => each !== next) })
   begin(context, next)
 }
 
-function begin(context: StrongContext, { id, key, work, isRetry }: WaitingOperation): void {
+/** `tried` is how far the operation came through a leader. */
+function begin(
+  context: StrongContext,
+  { id, key, work, isRetry }: WaitingOperation,
+  tried?: RunningOperation['state'],
+): void {
+  chooseProxy(context)
   const { members, life, self, moment } = context
   const { hints } = context.strong
   const { runs } = context.voting
-  const hint = hints.get(key)
-  const proxies = proxiesOf(context)
+  const leader = tried === undefined ? leaderFor(context, key, work) : undefined
+  const hint = leader === undefined ? hints.get(key) : undefined
+  const proxies = leader === undefined ? proxiesOf(context) : [leader]
   const system = proxies === undefined ? configurationOf(members).system : counts(proxies, { read: 1, write: 1 })
   // A promise is for one operation only.
   const kept = new Map(hints)
   kept.delete(key)
-  const attempts = isPatient(work) ? { attemptsMax: Number.MAX_SAFE_INTEGER } : {}
   const isServedRead = proxies !== undefined && work.kind === 'read'
   const options = {
     system,
     proposer: `${self} ${life} ${runs}`,
     hint: isServedRead && hint ? { counter: hint.counter } : hint,
     isResumed: isRetry,
-    // A member that is gone is known to be, and one that is there may have to ask others.
-    ...(proxies && { attemptMs: 500 }),
-    ...attempts,
+    // `patience.ts` decides when it ends.
+    attemptsMax: Number.MAX_SAFE_INTEGER,
   }
   const operation = operationOf(context, { id, work }, options)
   const attempt = newAttempt(context, runs)
   context.voting = votingWith(context.voting, { runs: runs + 1 })
-  const run = { id, key, work, isRetry, attempt, operation, state: operation.initial, epoch: members.epoch, proxies }
+  const { epoch } = members
+  const patience = newPatience(context, proxies?.[0])
+  const { initial } = operation
+  const state = tried ? casStateWith(initial, { since: tried.since, isSent: tried.isSent }) : initial
+  const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
   context.strong = strongWith(context.strong, { hints: kept, running: [...context.strong.running, run] })
   step(context, run, { kind: 'begin', ...moment })
-}
-
-/** The members that carry out the operations of this node, the one that did it last first; undefined for a node that proposes itself. */
-function proxiesOf(context: StrongContext): readonly string[] | undefined {
-  const { self, members } = context
-  const { proxy } = context.strong
-  const voters = votersOf(members)
-  if (proxy === undefined || voters.includes(self) || !voters.includes(proxy)) return undefined
-  const others = voters.filter(name => name !== proxy)
-  const { peers } = context.eventual.sync
-  return [proxy, ...others.filter(name => peers.has(name)), ...others.filter(name => !peers.has(name))]
-}
-
-/** Whether it is asked again until it is answered. */
-function isPatient(work: StrongWork): boolean {
-  return (work.kind === 'read' || work.kind === 'update') && work.otherwise === 'queue'
 }
 
 function operationOf(
@@ -180,22 +193,23 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
   return work.kind === 'members' || work.kind === 'settle' ? changeOfMembers(context.members, work) : undefined
 }
 
-/** Lets an operation hear something, and does what it asks for. */
-function step(context: StrongContext, run: RunningOperation, event: CasEvent<RegisterValue>): void {
+/** Lets an operation hear something, and does what it asks for. `reason` replaces that of an abort. */
+function step(context: StrongContext, run: RunningOperation, event: CasEvent<RegisterValue>, reason?: string): void {
   const { state, effects } = run.operation.step(run.state, event)
-  const { id, work, isRetry, operation, proxies } = run
-  const next = { id, key: run.key, work, isRetry, attempt: run.attempt, operation, state, epoch: run.epoch, proxies }
+  const { id, key, work, isRetry, attempt, operation, epoch, proxies } = run
+  // A minority that answers is no progress, unless it completes the round.
+  const isAnswered = event.kind === 'answer' && state.round.call !== run.state.round.call
+  const { patience } = isAnswered ? heard(context, run) : run
+  const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
   context.strong = strongWith(context.strong, { running: withRun(context.strong.running, next) })
-  const { epoch, key } = run
-  // Conflicts are no reason to ask another one: two that carry out one operation only hinder each other.
-  const proxy = proxies?.[Math.max(0, state.attempts - state.conflicts - 1) % proxies.length]
+  const { proxy } = patience
   carryOutRun(context, run, effects, {
     part: 'strong',
-    // A node that has long reached nobody asks ten times less often. What was promised before is no attempt yet.
-    slowdown: Math.min(10, 1 + Math.floor(Math.max(0, state.attempts - 1) / 12)),
+    timerMs: drawnMs => (isBackingOff(next) ? backOffMs(context, next, drawnMs) : attemptMs(context, next)),
     ask(to, name, asked) {
       if ((proxy ?? to) !== to) return
       const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
+      recordAsk(context, to, name)
       send<StrongMessage>(context, to, {
         to: 'strong',
         kind: proxy === undefined ? 'ask' : 'proxy ask',
@@ -205,7 +219,7 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
         ask,
       })
     },
-    done: outcome => ended(context, next, outcome),
+    done: outcome => ended(context, next, reason && outcome.kind !== 'ok' ? { ...outcome, reason } : outcome),
   })
 }
 
@@ -222,7 +236,8 @@ function ended(
     begin(context, { ...run, isRetry: run.isRetry || outcome.kind === 'unknown' })
     return
   }
-  if (run.proxies !== undefined) setProxy(context, outcome.kind === 'ok' ? outcome.by?.[0] : undefined)
+  if (run.proxies !== undefined && !isLed(context, run))
+    setProxy(context, outcome.kind === 'ok' ? outcome.by?.[0] : undefined)
   const isSameWay = (run.proxies === undefined) === (proxiesOf(context) === undefined)
   if (outcome.kind === 'ok' && run.epoch === members.epoch && isSameWay) {
     const { hint, place } = outcome.value
@@ -230,25 +245,6 @@ function ended(
     else setServedHint(context, run, place, hint.promised?.state)
   }
   conclude(context, run, outcome)
-}
-
-function setHint(context: StrongContext, key: string, hint: CasHint<RegisterValue>): void {
-  context.strong = strongWith(context.strong, { hints: new Map(context.strong.hints).set(key, hint) })
-}
-
-/**
- * Remembers what the next change may build on without asking for a turn. Where others change the register too, that would be out of date,
- * so only its place is kept; a proxy needs no counter, so it stands there.
- */
-function setServedHint(
-  context: StrongContext,
-  run: RunningOperation,
-  place: number,
-  state: CasState<RegisterValue> | undefined,
-): void {
-  const isAlone = run.operation.initial.counter + (run.work.kind === 'read' ? 0 : 1) === place
-  const promised = isAlone && state ? { promised: { ballot: ballotOf(place + 1, context.self), state } } : {}
-  setHint(context, run.key, { counter: place, ...promised })
 }
 
 /** A member has told what is agreed on, which is all that a read asks for. */
@@ -260,8 +256,10 @@ function found(
 ): void {
   const { value: result, version, places: place } = state
   take(context, run)
-  setProxy(context, from)
-  setServedHint(context, run, place, state)
+  if (!isLed(context, run)) {
+    setProxy(context, from)
+    setServedHint(context, run, place, state)
+  }
   conclude(context, run, ok({ result, version, place, hint: { counter: place } }, { got: 1, by: [from], refused: [] }))
 }
 
@@ -283,13 +281,6 @@ function conclude(
 function report(context: StrongContext, over: Ended): void {
   context.strong = strongWith(context.strong, { ended: [...context.strong.ended, over] })
   pump(context, over.run.key)
-}
-
-/** Remembers which member carries out operations for this node. What acceptors have promised is nothing to a proxy, and the other way round. */
-function setProxy(context: StrongContext, proxy: string | undefined): void {
-  const { strong } = context
-  const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
-  context.strong = strongWith(strong, { proxy, hints: isSameWay ? strong.hints : new Map() })
 }
 
 /** Ends an operation that nobody waits for any more; undefined when it is not under way. */
@@ -329,22 +320,28 @@ export function receiveStrong(
   if (run === undefined) return
   if (message.kind === 'denied') denied(context, run, message.reason)
   else if (message.kind === 'queued') {
-    if (call === run.state.round.call) setTimer(context, ['strong', 'run', attempt, 'attempt'], queuedMs)
+    if (call === run.state.round.call && !isBackingOff(run)) waitFor(context, run, queuedMs(context, from))
   } else if (message.kind === 'answer') {
     const { answer } = message
     const isRead = run.proxies !== undefined && run.work.kind === 'read' && answer.kind === 'promised'
     if (isRead) found(context, run, from, answer.value)
-    else if (run.work.kind === 'round' && mayGiveWay(run.work) && isOutbid(run, call, answer)) {
+    else if (
+      run.work.kind === 'round' &&
+      mayGiveWay(run.work) &&
+      isOutbid(run, call, answer) &&
+      isLeading(context, run.key, memberOf(answer.ballot))
+    ) {
       take(context, run)
       cancelTimer(context, ['strong', 'run', attempt, 'attempt'])
       setHint(context, run.key, { counter: answer.ballot.counter })
-      const leader = answer.ballot.proposer.split(' ').slice(0, -2).join(' ')
-      report(context, { run, outcome: failed('Another member leads.'), leader })
-    } else step(context, run, { kind: 'answer', from, call, answer, ...context.moment })
-  }
+      report(context, { run, outcome: failed('Another member leads.'), leader: memberOf(answer.ballot) })
+    } else answered(context, run, { kind: 'answer', from, call, answer, ...context.moment })
+  } else if (isLed(context, run)) proposeItself(context, run)
   // Who waits for a majority asks again: a member that has too much to do may take it later.
   else if (!isPatient(run.work)) step(context, run, { kind: 'failure', from, call, isCertain: true, ...context.moment })
 }
+
+const memberOf = ({ proposer }: Ballot): string => proposer.split(' ').slice(0, -2).join(' ')
 
 /** Whether another member has taken the lead during a round for clients, and not only an old counter was refused. */
 function isOutbid(
@@ -357,15 +354,56 @@ function isOutbid(
   return (isHinted || before > 0) && !isSameBallot(answer.ballot, ballot)
 }
 
-/** How long a member is awaited that has said that others come first. It says so once a second. */
-const queuedMs = 2000
+function answered(
+  context: StrongContext,
+  before: RunningOperation,
+  event: Extract<CasEvent<RegisterValue>, { kind: 'answer' }>,
+): void {
+  const isLate = event.call !== before.state.round.call
+  const isRefusal = event.answer.kind === 'refused'
+  const run = isLate || isRefusal ? heard(context, before) : before
+  // The peer is slow but alive, and the current attempt will take as long.
+  if (isLate && !isBackingOff(run) && run.state.attempts > run.state.conflicts + 1)
+    waitFor(context, run, attemptMs(context, run))
+  step(context, isRefusal && !isLate ? beforeRefusal(context, run) : run, event)
+}
+
+function waitFor(context: StrongContext, { attempt }: RunningOperation, ms: number): void {
+  setTimer(context, ['strong', 'run', attempt, 'attempt'], ms)
+}
+
+/** Starts the next attempt of an operation now. */
+export function retry(context: StrongContext, run: RunningOperation): void {
+  step(context, run, { kind: 'timer', timer: 'attempt', ...context.moment })
+}
 
 /** A peer cannot be reached any more: what it was to do another member is asked for. */
 export function proxyLost(context: StrongContext, peer: string): void {
-  if (context.strong.proxy !== peer) return
   for (const run of context.strong.running) {
-    if (run.proxies !== undefined && run.proxies.length > 1)
-      step(context, run, { kind: 'timer', timer: 'attempt', ...context.moment })
+    if (run.patience.proxy !== peer) continue
+    if (isLed(context, run)) proposeItself(context, run)
+    else if (run.proxies?.length !== 1) retry(context, missed(context, run))
+  }
+}
+
+/** The leader does not serve this member, which has a vote and so does not need it. */
+function proposeItself(context: StrongContext, run: RunningOperation): void {
+  note(context, 'member proposes without its leader')
+  cancelTimer(context, ['strong', 'run', run.attempt, 'attempt'])
+  take(context, run)
+  forgetLeader(context, run.key)
+  begin(context, run, run.state)
+}
+
+/** A member has connected, and has not received what was asked before. Operations that wait for it ask again soon. */
+export function memberConnected(context: StrongContext, peer: string): void {
+  if (!votersOf(context.members).includes(peer)) return
+  for (const run of context.strong.running) {
+    const { proxy, misses } = run.patience
+    if (proxy === undefined ? misses === 0 : proxy !== peer && isReached(context, proxy)) continue
+    context.strong = strongWith(context.strong, { running: withRun(context.strong.running, heard(context, run)) })
+    // Not in this step: the connection takes messages only after it.
+    waitFor(context, run, 0)
   }
 }
 
@@ -396,9 +434,20 @@ function denied(context: StrongContext, run: RunningOperation, reason: string): 
 }
 
 /** A timer of an operation, perhaps one that is over. */
-export function strongTimer(context: StrongContext, [, , attempt, timer]: RunTimer): void {
-  const run = context.strong.running.find(each => each.attempt === attempt)
-  if (run !== undefined) step(context, run, { kind: 'timer', timer, ...context.moment })
+export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): void {
+  const before = context.strong.running.find(each => each.attempt === attempt)
+  if (before === undefined) return
+  const isRefused = isBackingOff(before)
+  const laterMs = isRefused ? holdBackMs(context, before) : 0
+  if (laterMs > 0) {
+    waitFor(context, before, laterMs)
+    return
+  }
+  const run = isRefused ? outbidding(context, before) : missed(context, before)
+  const reason = reasonToGiveUp(context, run)
+  if (!isRefused && isLed(context, run)) proposeItself(context, run)
+  else if (reason === undefined) retry(context, run)
+  else step(context, run, { kind: 'abort', ...context.moment }, reason)
 }
 
 /** The members are others now: promises of the old ones are void, and what runs is ended and goes on among the new ones. */

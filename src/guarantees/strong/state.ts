@@ -146,6 +146,10 @@ export interface ClientQueue {
   readonly slow: ReadonlyMap<string, SlowClient>
   /** Another member that changes the register for its own clients: since when, and when it did so last. */
   readonly other: { readonly name: string; readonly sinceMs: number; readonly lastMs: number } | undefined
+  /** The member whose queue the operations of this one join, and until when (`leader.ts`). */
+  readonly leader: { readonly name: string; readonly untilMs: number } | undefined
+  /** When the timer fired last. */
+  readonly lookedMs: number
   /** Whether the timer runs that looks after them. */
   readonly isTimed: boolean
 }
@@ -168,6 +172,17 @@ export interface RunningOperation extends WaitingOperation {
   readonly epoch: number
   /** The members that are asked one after another to carry it out; undefined when all are asked for their votes. */
   readonly proxies: readonly string[] | undefined
+  readonly patience: Patience
+}
+
+/** How long a running operation has waited, and for whom (`patience.ts`). */
+export interface Patience {
+  /** The one of its `proxies` that it asks now. */
+  readonly proxy: string | undefined
+  /** Counts the timeouts since its last answer. */
+  readonly misses: number
+  /** The time of its start, or of its last answer. */
+  readonly heardMs: number
 }
 
 /** How far a change of members is. */

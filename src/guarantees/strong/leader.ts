@@ -1,0 +1,60 @@
+/**
+ * While an earlier member serves clients of a register, this member's own operations join that queue as a client's do.
+ *
+ * A client needs a whole round trip for its turn. Any change that another member proposes meanwhile voids the turn, so a busy member
+ * would keep a slow client out for ever.
+ */
+
+import { votersOf } from '../../node/members'
+import { isReachable } from '../../node/sync/queries'
+import { majorityTripMs } from '../membership/round-trips'
+import type { ClientQueue, RunningOperation, StrongContext, StrongWork } from './state'
+import { strongWith } from './state'
+
+/** The longest turn of a client. A member follows a leader for as long after one of its rounds. */
+export const slowTurnMsMax = 10_000
+
+/**
+ * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon it has stopped when
+ * nothing more comes. Members that all went on at once would void each other's rounds.
+ */
+export const leadMs = (context: StrongContext): number => Math.max(600, 6 * majorityTripMs(context))
+export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * majorityTripMs(context))
+
+/** Returns true if a member has just run a round for its clients. Rounds give way to these only, and not to a member's own changes. */
+export function isLeading(context: StrongContext, key: string, name: string): boolean {
+  const other = context.strong.queues.get(key)?.other
+  return other?.name === name && context.moment.monotonicMs - other.lastMs < leadMs(context)
+}
+
+/** Returns the leader of a register after another member's round for clients. A round of a later member shows that none leads. */
+export function leaderAfterRound(context: StrongContext, key: string, from: string): ClientQueue['leader'] {
+  const { members, self, strong, moment } = context
+  const voters = votersOf(members)
+  if (members.next !== undefined || voters.indexOf(from) > voters.indexOf(self)) return undefined
+  // The round may be for this member alone, which would then follow for ever.
+  if (strong.running.some(run => run.key === key && isLed(context, run))) return strong.queues.get(key)?.leader
+  return { name: from, untilMs: moment.monotonicMs + slowTurnMsMax }
+}
+
+/** Returns the member that is to carry out an operation of this member; undefined if it proposes itself. */
+export function leaderFor(context: StrongContext, key: string, { kind }: StrongWork): string | undefined {
+  const { members, self, strong, moment, eventual } = context
+  const leader = strong.queues.get(key)?.leader
+  if (leader === undefined || leader.untilMs <= moment.monotonicMs) return undefined
+  if ((kind !== 'read' && kind !== 'update') || members.next !== undefined) return undefined
+  const areMembers = members.members.includes(self) && members.members.includes(leader.name)
+  return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
+}
+
+/** Returns true if a leader carries out this operation of a member. */
+export function isLed({ members, self }: StrongContext, { proxies }: RunningOperation): boolean {
+  return proxies !== undefined && votersOf(members).includes(self)
+}
+
+export function forgetLeader(context: StrongContext, key: string): void {
+  const { queues } = context.strong
+  const queue = queues.get(key)
+  if (queue !== undefined)
+    context.strong = strongWith(context.strong, { queues: new Map(queues).set(key, { ...queue, leader: undefined }) })
+}

@@ -1,0 +1,133 @@
+/**
+ * Decides when a running strong operation asks again, whom it asks, and when it gives up. All times follow the measured round trips.
+ *
+ * Left out: the steps of the operation (`proposer.ts`).
+ */
+
+import { votersOf } from '../../node/members'
+import { casStateWith } from '../../quorum/cas-operation'
+import { majorityOf } from '../../quorum/counts'
+import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
+import type { Patience, RunningOperation, StrongContext, StrongWork } from './state'
+
+/** The shortest wait for a member that carries out an operation, since it may have to ask others. */
+const proxyMsMin = 500
+/** How often a member tells its waiting clients that others come first. */
+export const queuedNoticeMs = 1000
+/** An operation without a deadline gives up after this many conflicts. */
+const conflictsMax = 50
+/** One timeout may be chance, as after a long time in a queue. So each proxy is asked this often. */
+const missesMin = 2
+
+export function newPatience({ moment }: StrongContext, proxy: string | undefined): Patience {
+  return { proxy, misses: 0, heardMs: moment.monotonicMs }
+}
+
+/** Returns true if an operation is retried until it is answered. */
+export function isPatient(work: StrongWork): boolean {
+  return (work.kind === 'read' || work.kind === 'update') && work.otherwise === 'queue'
+}
+
+/** Returns the deadline of an operation's caller. The steps of a change of members share the latest one of their callers. */
+function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
+  if (work.kind !== 'transfer' && work.kind !== 'settle') return work as Timed
+  const deadlinesMs = strong.move?.clients.map(client => (client.work as Timed).deadlineAtMs ?? 0) ?? []
+  return { deadlineAtMs: Math.max(0, ...deadlinesMs) }
+}
+
+function endMs(context: StrongContext, { work, proxies, patience }: RunningOperation): number {
+  if (isPatient(work)) return Number.POSITIVE_INFINITY
+  const peers = proxies ?? votersOf(context.members)
+  const needed = proxies === undefined ? majorityOf(peers.length) : 1
+  return giveUpAtMs(context, peers, needed, patience.heardMs, timedOf(context, work))
+}
+
+const missedLaps = ({ patience, proxies }: RunningOperation): number =>
+  Math.floor(patience.misses / (proxies?.length ?? 1))
+
+/** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
+export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
+  const nowMs = context.moment.monotonicMs
+  if (missedLaps(run) >= missesMin && nowMs >= endMs(context, run)) return 'No majority of the members answered.'
+  if (isPatient(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
+  return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
+}
+
+/** Returns how long an operation waits for the answers to its latest ask. */
+export function attemptMs(context: StrongContext, run: RunningOperation): number {
+  const { proxy, misses } = run.patience
+  const waitMs =
+    proxy === undefined
+      ? answerWaitMs(context, votersOf(context.members), misses)
+      : answerWaitMs(context, [proxy], missedLaps(run), proxyMsMin)
+  const mayEnd = misses + 1 >= missesMin * (run.proxies?.length ?? 1)
+  const leftMs = mayEnd ? endMs(context, run) - context.moment.monotonicMs : 0
+  return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
+}
+
+/** Returns how long an operation waits after a member has said that others come first. */
+export function queuedMs(context: StrongContext, member: string): number {
+  return queuedNoticeMs + answerWaitMs(context, [member], 0, queuedNoticeMs)
+}
+
+/** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
+export function heard({ moment }: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxy, misses, heardMs } = run.patience
+  return misses === 0 && heardMs === moment.monotonicMs
+    ? run
+    : { ...run, patience: { proxy, misses: 0, heardMs: moment.monotonicMs } }
+}
+
+/** Returns the operation after a wait in vain. It moves on to the next proxy, and skips those that are not connected. */
+export function missed(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxies = [], patience } = run
+  const at = proxies.indexOf(patience.proxy as string) + 1
+  const inTurn = [...proxies.slice(at), ...proxies.slice(0, at)]
+  const proxy = inTurn.find(name => isReached(context, name)) ?? inTurn[0]
+  return { ...run, patience: { proxy, misses: patience.misses + 1, heardMs: patience.heardMs } }
+}
+
+/** Returns true if the current round was refused, so that its timer is a back-off and no timeout. */
+export function isBackingOff({ state: { round } }: RunningOperation): boolean {
+  return round.no.length > round.lost.length
+}
+
+/** Returns true if another member has prepared a ballot here, and has not sent its value yet. */
+function isRivalMidway({ strong }: StrongContext, { key, proxies, state }: RunningOperation): boolean {
+  const held = strong.acceptors.get(key)
+  if (held === undefined || proxies !== undefined) return false
+  return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
+}
+
+/**
+ * Returns how much longer a refused member holds back; 0 if it may prepare again.
+ *
+ * A new ballot would void a rival's round, and on a slow link the two would do that to each other for ever. So the rival may finish first.
+ */
+export function holdBackMs(context: StrongContext, run: RunningOperation): number {
+  const tripMs = majorityTripMs(context)
+  const leftMs = run.patience.heardMs + 2 * tripMs - context.moment.monotonicMs
+  return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
+}
+
+/** Returns the operation before it receives a refusal. A first conflict is retried at once, unless a rival is midway. */
+export function beforeRefusal(context: StrongContext, run: RunningOperation): RunningOperation {
+  if (run.state.conflicts > 0 || holdBackMs(context, run) === 0) return run
+  return { ...run, state: casStateWith(run.state, { conflicts: 1 }) }
+}
+
+/** Returns the back-off after a conflict. A rival that this member does not see is given a random part of two round trips. */
+export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
+  const isUnseen =
+    proxies === undefined && context.strong.acceptors.get(key)?.promised.proposer === state.ballot.proposer
+  if (!isUnseen || state.conflicts < 2) return drawnMs
+  return drawnMs + Math.floor((context.moment.random / 4_294_967_296) * 2 * majorityTripMs(context))
+}
+
+/** Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins. */
+export function outbidding({ strong }: StrongContext, run: RunningOperation): RunningOperation {
+  const { key, proxies, state } = run
+  if (proxies !== undefined) return run
+  const seen = Math.max(state.counter, strong.acceptors.get(key)?.promised.counter ?? 0)
+  return { ...run, state: casStateWith(state, { counter: seen + 2 * (state.conflicts - 1) }) }
+}
