@@ -103,7 +103,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: toDeclarations,
     classes: ['connection-codec'],
   },
-  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees },
+  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },
   store: {
     holds: 'the shell, with the handles and engine sides of all guarantees',
     also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,

@@ -5,7 +5,6 @@
 import type { OperationId } from '../core/base/operation-id'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../core/base/protocol'
 import type { CausalContext } from '../core/clock/causal-context'
-import type { Json } from '../core/codec/value'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt, Edit } from '../types/contract'
 import type { IncomingChange } from './change-filter'
@@ -106,7 +105,7 @@ export type NodeReply =
   /** A change: by its operation the receipt is found, also after a restart. Nothing was done if there is none. */
   | { readonly kind: 'changed'; readonly operation: OperationId | undefined }
   /** A read of strong data. */
-  | { readonly kind: 'data'; readonly data: { readonly [name: string]: Json }; readonly version: number }
+  | { readonly kind: 'data'; readonly data: { readonly [name: string]: unknown }; readonly version: number }
   /** A change of strong data: what its function gave as result, and the register's version after it. */
   | { readonly kind: 'updated'; readonly result: unknown; readonly version: number }
   /** The value of a field, after the change if there was one. */

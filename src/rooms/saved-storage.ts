@@ -8,6 +8,7 @@ import { InvariantError, show } from '../core/base/error'
 import { isBytes } from '../core/codec/byte-values'
 import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/round'
+import { parseRecord, votePrefix } from '../guarantees/strong/vote-records'
 import { emptyCasState } from '../quorum/cas-state'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
 import { isUrgent, trialKey } from '../store/disk'
@@ -106,7 +107,9 @@ export async function saveOnce(save: Saving['save'], room: string, records: Reco
  * one, whose proposals end with it, so they need not survive a crash.
  */
 function isOnlyBallot(records: Records, { key, value }: RecordChange): boolean {
-  if (!key.startsWith('strong/') || value === undefined) return false
+  if (!key.startsWith(votePrefix) || value === undefined) return false
+  const { number } = parseRecord(votePrefix, key)
+  if (number !== undefined) return number === 0
   const stateIn = (bytes: Uint8Array | undefined) => (bytes && decodeAcceptor(bytes).value) ?? emptyCasState<never>()
   return isSameState(stateIn(records.get(key)), stateIn(value))
 }

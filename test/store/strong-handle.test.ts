@@ -52,8 +52,8 @@ test('the run that counted says what the outcome is', async () => {
   await expect(handleAfter([1, 0], ([, last]) => isDone(last)).update(sell)).rejects.toThrow('sold out')
 })
 
-test('where every run threw, nothing can have happened', async () => {
-  await expect(handleAfter([0, 0], isUnknown).update(sell)).rejects.toThrow('sold out')
+test('an error on a value that was not agreed on is no decision', async () => {
+  expect(await handleAfter([0, 0], isUnknown).update(sell)).toEqual(isUnknown())
 })
 
 test('an operation that threw and is resumed has failed', async () => {

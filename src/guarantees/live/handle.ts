@@ -9,6 +9,7 @@ import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Subscribe } from '../../store/watchers'
+import { readAndSave, type Saveable, savedValue } from './handle-saved'
 import { answerMs, sourceOf } from './handle-source'
 
 /** The last known value of a strong or quorum field. It is up to date only if `kind` is `current`. */
@@ -48,6 +49,7 @@ export type Methods<Handle> = Omit<Handle, keyof LiveHandle<unknown>>
 
 type Read<V> = (options: AskOptions) => Promise<Outcome<V>>
 
+const noSubscribers = 'The field has no subscribers.'
 const firstNoticeMs = 1000
 /** The pause between two reads while changes keep coming. It doubles with each failure. */
 const pauseMs = 50
@@ -56,12 +58,33 @@ const pauseMsMax = 5000
 const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending' })
 
 /** Adds `value` and `subscribe` to the methods of a handle. */
-export function withLive<V>(context: StoreContext, field: Field, methods: { readonly read: Read<V> }): LiveHandle<V> {
+export function withLive<V>(
+  context: StoreContext,
+  field: Field,
+  methods: { readonly read: Read<V> },
+  saveable?: Saveable<V>,
+): LiveHandle<V> {
+  const read: Read<V> = saveable ? options => readAndSave(context, field, saveable, options) : methods.read
   let follower: Follower<V> | undefined
   let shown: LiveValue<V> = pending
   let count = 0
+  let saved: { readonly node: object; readonly value: LiveValue<V> } | undefined
+  /** A tab finds the saved value when it takes over the storage. */
+  const earlier = (): LiveValue<V> => {
+    const node = context.currentNode()
+    if (saved?.node !== node) {
+      const found = saveable && savedValue(context, field, saveable)
+      saved = { node, value: found ? { kind: 'stale', value: found.value } : pending }
+    }
+    return saved.value
+  }
+  const orSaved = (live: LiveValue<V>): LiveValue<V> => {
+    if (live.kind !== 'pending' || earlier().kind === 'pending') return live
+    const reason = follower === undefined ? noSubscribers : live.reason
+    return reason === undefined ? earlier() : staleCopy(earlier(), reason)
+  }
   const value = (): LiveValue<V> => {
-    const next = follower?.value() ?? staleCopy(shown, 'The field has no subscribers.')
+    const next = orSaved(follower?.value() ?? staleCopy(shown, noSubscribers))
     if (next.kind !== shown.kind || next.reason !== shown.reason || next.value !== shown.value)
       shown = Object.freeze(next)
     return shown
@@ -73,7 +96,7 @@ export function withLive<V>(context: StoreContext, field: Field, methods: { read
       return value()
     },
     subscribe(listener, options) {
-      if (count === 0 && !context.isClosed) follower = follow(context, field, methods.read, shown)
+      if (count === 0 && !context.isClosed) follower = follow(context, field, read, shown)
       count++
       let unsubscribe: (() => void) | undefined = watched.subscribe(listener, options)
       return () => {

@@ -7,12 +7,14 @@
  */
 
 import { ok } from '../../core/base/outcome'
+import { orderedMap } from '../../core/collections/ordered-map'
 import { reply, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
 import type { MessageCodec, Part, StepContext } from '../../node/part'
 import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import { readText, writeText } from '../../node/wire/blobs'
+import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues, type WithLastValues } from './last-values'
 
 const kinds = ['watch', 'unwatch', 'changed'] as const
 
@@ -43,7 +45,7 @@ export interface Watch {
 }
 
 /** What the part adds to the state of a node. */
-export interface WithLive {
+export interface WithLive extends WithLastValues {
   live: ReadonlyMap<string, Watch>
 }
 
@@ -66,18 +68,26 @@ const codec: MessageCodec<LiveMessage> = {
 }
 
 /** Makes the part for the keys of strong and quorum fields. */
-export function livePart(keys: readonly string[], groups: Groups): Part<WithLive, LiveMessage, LiveRequest> {
+export function livePart(
+  keys: readonly string[],
+  groups: Groups,
+): Part<WithLive, LiveMessage, LiveRequest | KeepRequest> {
   const mayWatch = (context: Context, from: string, key: string): boolean =>
     !hidesAll(groups, key, hiddenFor(context, from)) &&
     (keys.includes(key) || (isMember(context, from) && context.live.size < keysMax))
   return {
     name: 'live',
-    requests: ['watch', 'unwatch'],
-    initial: { live: new Map() },
+    requests: ['watch', 'unwatch', 'keep'],
+    initial: { live: new Map(), lastValues: orderedMap() },
     codec,
-    request(context, { operation, request: { kind, key, field } }) {
-      const watch = context.live.get(key) ?? unwatched
-      update(context, key, { ...watch, fields: listed(watch.fields, field, kind === 'watch') })
+    start: loadLastValues,
+    request(context, { operation, request }) {
+      if (request.kind === 'keep') keepLastValue(context, request)
+      else {
+        const { kind, key, field } = request
+        const watch = context.live.get(key) ?? unwatched
+        update(context, key, { ...watch, fields: listed(watch.fields, field, kind === 'watch') })
+      }
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
     message(context, from, { kind, key }) {
@@ -90,6 +100,7 @@ export function livePart(keys: readonly string[], groups: Groups): Part<WithLive
         notify(context, key, { ...watch, sources: listed(watch.sources, from, true) })
     },
     connected(context, { peer }) {
+      dropHiddenValues(context)
       for (const [key, watch] of context.live)
         if (isMember(context, peer) && hasReaders(context, watch)) tell(context, [peer], 'watch', key)
     },

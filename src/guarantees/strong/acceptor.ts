@@ -6,20 +6,29 @@
  */
 
 import { isWellFormed } from '../../core/clock/replica-id'
-import { answerWhenSaved, persistVote, send } from '../../node/effects'
+import { answerWhenSaved, persist, persistVote, send } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/acceptor'
 import type { CasState } from '../../quorum/cas-state'
 import { majorityOf } from '../../quorum/counts'
-import { abstains, isDeferred, isOfOtherEpoch } from '../membership/operations'
-import { decodeAcceptor, encodeAcceptor } from './codec'
+import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
 import { conflictIn, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
 import type { RegisterValue } from './register-value'
+import { shortPromise } from './short-votes'
 import type { StrongAcceptor, StrongContext } from './state'
-import { type StrongSettings, type StrongState, strongWith } from './state'
+import { type StrongSettings, type StrongState, setRows, strongWith } from './state'
+import {
+  nothingSaved,
+  readRegister,
+  recordsByKey,
+  topOf,
+  votePrefix,
+  withoutDiffs,
+  writeRegister,
+} from './vote-records'
 
 const { initial: emptyAcceptor, answer: answerOf } = /* @__PURE__ */ acceptor<CasState<RegisterValue>>()
 
@@ -45,14 +54,25 @@ export function askedForVote(
   const before = strong.acceptors.get(key) ?? emptyAcceptor
   const { state, answer } = answerOf(before, ask)
   if (state !== before) storeVote(context, key, state)
-  answerWhenSaved<StrongMessage>(context, from, { to: 'strong', kind: 'answer', name, answer })
+  const short = answer.kind === 'promised' && message.holds ? shortPromise(message, answer, message.holds) : undefined
+  answerWhenSaved<StrongMessage>(context, from, short ?? { to: 'strong', kind: 'answer', name, answer })
 }
 
 /** Replaces the acceptor of a register, and saves it. Its ballots must be larger than before. */
 export function storeVote(context: StrongContext, key: string, state: StrongAcceptor): void {
-  persistVote(context, `strong/${key}`, encodeAcceptor(state))
-  context.strong = strongWith(context.strong, { acceptors: new Map(context.strong.acceptors).set(key, state) })
+  const { acceptors, rows } = context.strong
+  const before = acceptors.get(key)?.value
+  const [changes, saved] = writeRegister(votePrefix, key, rows.saved.get(key) ?? nothingSaved, before, state)
+  for (const { key: record, value } of changes) {
+    if (value === undefined) persist(context, record, undefined)
+    else persistVote(context, record, value)
+  }
+  context.strong = strongWith(context.strong, { acceptors: acceptors.with(key, state) })
+  setRows(context, { saved: rows.saved.with(key, saved) })
 }
+
+/** Returns true for a key that can name a register. Names that start with U+0001 belong to differences and layouts. */
+export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] !== '\u0001' && isWellFormed(key)
 
 /** How many registers a node keeps for members with another schema. */
 const strangersMax = 1024
@@ -61,7 +81,7 @@ const strangersMax = 1024
 function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: string): boolean {
   if (lost.includes(key)) return false
   if (key === membersKey || keys.includes(key) || acceptors.has(key)) return true
-  return acceptors.size < keys.length + strangersMax && key.length <= 256 && isWellFormed(key)
+  return acceptors.size < keys.length + strangersMax && isValidKey(key)
 }
 
 /**
@@ -74,19 +94,35 @@ export function loadAcceptors(
   { fields }: StrongSettings,
   { records, damaged }: NodeStart,
 ): void {
-  const acceptors = new Map<string, StrongAcceptor>()
+  let {
+    acceptors,
+    rows: { saved },
+  } = context.strong
   const lost: string[] = []
-  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith('strong/'))]
-  for (const [record, bytes] of records) {
-    if (!record.startsWith('strong/')) continue
-    const key = record.slice('strong/'.length)
-    const state = unlessDamaged(context, record, () => decodeAcceptor(bytes))
+  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(votePrefix))]
+  for (const [key, found] of recordsByKey(votePrefix, records)) {
+    const [state, onDisk] = unlessDamaged(context, votePrefix + key, () => readRegister(found)) ?? []
+    saved = saved.with(key, onDisk ?? { ...nothingSaved, top: topOf(found) })
     if (state === undefined) lost.push(key)
-    else acceptors.set(key, state)
+    else acceptors = acceptors.with(key, state)
   }
   for (const field of fields) {
     const conflict = conflictIn([field], acceptors.get(field.key)?.value?.value, versionsKnownTo(context))
     if (conflict !== undefined) throw conflict
   }
-  if (acceptors.size + lost.length > 0) context.strong = strongWith(context.strong, { acceptors, lost })
+  if (saved.size === 0) return
+  context.strong = strongWith(context.strong, { acceptors, lost })
+  setRows(context, { saved })
+}
+
+/** Deletes the records of damaged registers, so that this member can vote on them again. */
+export function dropLostVotes(context: StrongContext): void {
+  const lost = dropDamaged(context, votePrefix, context.strong.lost)
+  for (const key of context.strong.lost.filter(each => !lost.includes(each))) {
+    const { saved } = context.strong.rows
+    for (const record of withoutDiffs(votePrefix, key, saved.get(key) ?? nothingSaved))
+      persist(context, record.key, undefined)
+    setRows(context, { saved: saved.without(key) })
+  }
+  context.strong = strongWith(context.strong, { lost })
 }

@@ -4,7 +4,6 @@
  * The member that a peer is connected to does this, since only that one knows its rights. Other members believe it.
  */
 
-import { heapSize } from '../../core/base/heap-size'
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
 import { valuesEqual } from '../../core/codec/value'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
@@ -14,11 +13,14 @@ import { rejectedBy } from '../membership/operations'
 import { conflictIn, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
 import type { RegisterValue } from './register-value'
-import { datumIn, fieldsOfEntries } from './register-value'
+import { datumIn, fieldsOfEntries, memoryOf } from './register-value'
 import { changedData } from './round'
 import type { StrongContext, StrongSettings } from './state'
 
 type State = CasState<RegisterValue>
+
+/** The member that decides. */
+export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
 
 /**
  * How what a peer wants to be accepted stands to the newest state: `same`, as what a read has found; `made`, a change that is in it;
@@ -54,7 +56,7 @@ export interface Wanted {
 
 /** The data that a peer wants to change, and why it may not; no reason if it may. */
 export function filteredChange(
-  { self, members }: StrongContext,
+  { self, members }: Decider,
   changeFilter: ChangeFilter | undefined,
   { key, from, found: { value: found }, asked: { value: asked } }: Wanted,
 ): { readonly data: readonly string[]; readonly reason: string | undefined } {
@@ -69,14 +71,14 @@ export function filteredChange(
   // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.
   const names = data.length > 0 ? data : namesIn(key, found)
   const before = () => found ?? {}
-  const growth = () => heapSize(asked) - heapSize(found)
+  const growth = () => memoryOf(asked) - memoryOf(found)
   const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {}, before, growth })
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 
 /** Rejects a change that gives a field another type than this member declares. It could not open its storage again. */
 export function retypingChange(
-  context: StrongContext,
+  context: Decider,
   { fields }: StrongSettings,
   { key, found, asked }: Wanted,
 ): ReturnType<typeof filteredChange> | undefined {

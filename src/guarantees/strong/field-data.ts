@@ -1,21 +1,22 @@
 /**
- * Reads and writes one field of a register: a plain value for `register`, the encoded replica for every other type.
+ * Reads and writes one field of a register: a plain value for `register`, a log for maps and sets, and otherwise an encoded replica.
  *
  * An encoded replica has its layout beside it. To acceptors, engines and release 4cafbd4, that is one more field of the group.
  */
 
 import { InvariantError } from '../../core/base/error'
 import { memoByIdentity, once } from '../../core/base/memo'
-import { replicaId } from '../../core/clock/replica-id'
 import { uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isWhole } from '../../core/codec/envelope'
-import { valuesEqual } from '../../core/codec/value'
+import { type Json, valuesEqual } from '../../core/codec/value'
 import type { NodeState } from '../../node/node-state'
 import { layoutOfAll, parseDescription } from '../../node/schema/description'
+import { messageBytesDefault } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
-import { type Delta, emptyDelta, emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
+import { type Delta, emptyDelta, emptyDeltaLog, replica, replicaOf, withoutHistory } from '../../replica/replica'
+import { seedingOf } from '../../replica/seeding'
 import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
 import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
@@ -23,9 +24,12 @@ import type { RegisterEdit } from '../../types/register'
 import { fingerprintOf } from '../../types/shape'
 import { schemasWith, type Translator } from '../../types/versions/version-reader'
 import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } from '../membership/field-types'
+import { compacted, patchBetween, type Rows, type RowType, rowsOfLog, strongWriter } from '../rows/patch'
+import { appended, isOvergrown, logOf, RowLog } from '../rows/row-log'
+import { hasRows } from '../rows/used-keys'
 import { plainChange, plainView } from './plain-state'
 import type { RegisterValue, StrongDatum } from './register-value'
-import { datumIn, fieldOfEntry, isPlainDatum, layoutEntry, namesMax } from './register-value'
+import { bytesOfAll, datumIn, fieldOfEntry, isPlainDatum, layoutEntry, namesMax } from './register-value'
 
 /** Reads the data of other schema versions. */
 export interface OtherVersions {
@@ -45,7 +49,13 @@ export function versionsKnownTo(node: Pick<NodeState, 'schema' | 'members'>): Ot
   return { translator: schema.translator, layouts }
 }
 
-const layoutText = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): string => JSON.stringify(layoutOf(type)))
+export const layoutText: (type: AnyCrdt) => string = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  JSON.stringify(layoutOf(type)),
+)
+
+/** Returns true if a field was written with exactly its declared type. */
+export const hasOwnLayout = ({ name, type }: TypedField, data: RegisterValue): boolean =>
+  data[layoutEntry(name)] === layoutText(type)
 
 function recordedLayout(data: RegisterValue, name: string): Layout | undefined {
   try {
@@ -56,33 +66,62 @@ function recordedLayout(data: RegisterValue, name: string): Layout | undefined {
   }
 }
 
-const looksEncoded = (datum: StrongDatum): datum is Uint8Array => datum instanceof Uint8Array && isWhole(datum)
+const isSealed = /* @__PURE__ */ memoByIdentity(isWhole)
+
+const looksEncoded = (datum: StrongDatum): boolean =>
+  datum instanceof RowLog || (datum instanceof Uint8Array && isSealed(datum))
 
 /** Returns the datum of a field, unless it was written as another kind of type. */
 function checkedDatum(field: TypedField, data: RegisterValue): StrongDatum | undefined {
   const datum = datumIn(data, field.name)
-  if (datum === undefined) return undefined
+  if (datum === undefined || (datum instanceof RowLog && hasOwnLayout(field, data))) return datum
   const outline = looksEncoded(datum) ? recordedLayout(data, field.name)?.[0] : registerOutline
   if (outline === undefined ? !isPlainDatum(field.type) : outline === outlineOf(field.type)) return datum
   const stored = outlineText(outline?.slice(0, 200) ?? 'another type')
   throw new InvariantError('schema', typeConflict(field, `it is stored as ${stored}`))
 }
 
-function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): Delta<AnyCrdt> {
+/** Returns the type of a field, with a decoder for the layout that `data` records. */
+export function rowTypeOf(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): RowType {
   const { name, type } = field
-  const datum = checkedDatum(field, data) as Uint8Array | undefined
-  if (datum === undefined) return emptyDelta(type)
-  try {
-    if (versions === undefined || !hasRecords(type)) return decode(type, datum)
-    const schemas = once(() => {
-      const layouts = [...(versions.layouts?.(name) ?? []), recordedLayout(data, name) ?? layoutOf(type)]
-      return schemasWith(layouts, versions.translator)()
-    })
-    return decode(type, datum, { schemas })
-  } catch (error) {
-    if (!(error instanceof DecodeError && error.code === 'type')) throw error
-    throw new InvariantError('schema', `${typeConflict(field, 'it is stored as another type')} ${error.message}`)
+  const schemas = once(() => {
+    const layouts = [...(versions?.layouts?.(name) ?? []), recordedLayout(data, name) ?? layoutOf(type)]
+    return schemasWith(layouts, (versions as OtherVersions).translator)()
+  })
+  return {
+    type,
+    layout: data[layoutEntry(name)],
+    decode(bytes) {
+      try {
+        return decode(type, bytes, versions !== undefined && hasRecords(type) ? { schemas } : {})
+      } catch (error) {
+        if (!(error instanceof DecodeError && error.code === 'type')) throw error
+        throw new InvariantError('schema', `${typeConflict(field, 'it is stored as another type')} ${error.message}`)
+      }
+    },
   }
+}
+
+/** The rows of a field that was never written. They include its initial content, so no change has to send that. */
+const firstRows = /* @__PURE__ */ memoByIdentity(
+  (type: AnyCrdt): Rows => replica(editedType(type), strongWriter, seedingOf(type)?.seeds(type)[0]?.delta),
+)
+
+/** Rows are edited without `withInitial`, which would take a map with only some rows for an untouched one. */
+const editedType = (type: AnyCrdt): AnyCrdt => (hasRows(type) ? (type.template?.type ?? type) : type)
+
+/**
+ * Returns the replica of a field that is not a `register`.
+ *
+ * @throws InvariantError `schema` when its data has another type.
+ */
+export function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): Delta<AnyCrdt> {
+  const { type } = field
+  const datum = checkedDatum(field, data) as Uint8Array | RowLog | undefined
+  if (datum === undefined) return hasRows(type) ? firstRows(type) : emptyDelta(type)
+  const rowType = rowTypeOf(field, data, versions)
+  // A migrated type has no rows of its own, but reads the log of the type that it replaces.
+  return hasRows(type) || datum instanceof RowLog ? rowsOfLog(rowType, logOf(datum)) : rowType.decode(datum)
 }
 
 /**
@@ -92,8 +131,8 @@ function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions
  */
 export function valueIn(field: TypedField, data: RegisterValue, versions?: OtherVersions): unknown {
   const { type } = field
-  if (!isPlainDatum(type)) return view(type, decoded(field, data, versions))
-  return plainView(type, checkedDatum(field, data))
+  if (!isPlainDatum(type)) return view(editedType(type), decoded(field, data, versions))
+  return plainView(type, checkedDatum(field, data) as Json | undefined)
 }
 
 /** Returns true for the error that data of another type causes. */
@@ -113,7 +152,8 @@ export function conflictIn(
       const { type } = field
       const datum = checkedDatum(field, data)
       if (datum === undefined || isPlainDatum(type)) continue
-      if (hasRecords(type) || uint32At(datum as Uint8Array, 2) !== fingerprintOf(type)) decoded(field, data, versions)
+      const bytes = datum instanceof RowLog ? datum.snapshot : (datum as Uint8Array)
+      if (hasRecords(type) || uint32At(bytes, 2) !== fingerprintOf(type)) decoded(field, data, versions)
     } catch (error) {
       if (isTypeConflict(error)) return error
       if (!(error instanceof DecodeError)) throw error
@@ -125,8 +165,18 @@ export function conflictIn(
 /** Returns the data with another datum for a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
 export function withDatum({ name, type }: TypedField, data: RegisterValue, datum: StrongDatum): RegisterValue {
   if (datumIn(data, name) === datum) return data
+  return withEntry(data, name, datum, looksEncoded(datum) ? layoutText(type) : undefined)
+}
+
+/** The same for a field whose type need not be known. */
+export function withEntry(
+  data: RegisterValue,
+  name: string,
+  datum: StrongDatum,
+  layout: StrongDatum | undefined,
+): RegisterValue {
   const next = { ...data, [name]: datum }
-  if (looksEncoded(datum)) next[layoutEntry(name)] = layoutText(type)
+  if (layout !== undefined) next[layoutEntry(name)] = layout
   else delete next[layoutEntry(name)]
   // In a full group, layouts make room for data. The fingerprint of an encoded replica still tells its type.
   const entries = Object.keys(next)
@@ -161,12 +211,71 @@ export function withChange(
 ): RegisterValue {
   const { type } = field
   if (isPlainDatum(type)) {
-    const next = plainChange(type, checkedDatum(field, data), edit => recipe(edit, valueIn(field, data) as never))
+    const next = plainChange(type, checkedDatum(field, data) as Json | undefined, edit =>
+      recipe(edit, valueIn(field, data) as never),
+    )
     return next === undefined ? data : withDatum(field, data, next)
   }
   const found = decoded(field, data, versions)
-  const value = view(type, found) as never
-  const before = replicaOf(replicaId('strong'), { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
-  const [after] = change(type, before, edit => recipe(edit as never, value))
-  return after === before ? data : withDatum(field, data, encode(type, withoutHistory(type, after)))
+  const edited = editedType(type)
+  const value = view(edited, found) as never
+  const before = replicaOf(strongWriter, { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
+  const [after] = change(edited, before, edit => recipe(edit as never, value))
+  if (after === before) return data
+  if (!hasRows(type)) return withDatum(field, data, encode(type, withoutHistory(type, after)))
+  const patch = patchBetween(type, found, after)
+  return patch === undefined ? data : withPatch(field, data, patch, versions)
+}
+
+/** Returns the data with one more patch for a field with rows. The patch has the layout of the field. */
+export function withPatch(
+  field: TypedField,
+  data: RegisterValue,
+  patch: Uint8Array,
+  versions: OtherVersions | undefined,
+): RegisterValue {
+  // A snapshot and its patches have one layout.
+  const datum = hasOwnLayout(field, data) ? datumIn(data, field.name) : undefined
+  const log = appended(logOf((datum as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
+  const next = withDatum(field, data, log)
+  const isFull = bytesOfAll(next) > messageBytesDefault
+  return isFull || isOvergrown(log) ? withDatum(field, next, compacted(rowTypeOf(field, next, versions), log)) : next
+}
+
+const encodedRows = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity((rows: Rows) => encode(type, rows)),
+)
+
+/** Returns a field as one encoded replica in its own layout, as engines and earlier releases need it. */
+export function encodedField(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): Uint8Array {
+  return encodedRows(field.type)(decoded(field, data, versions))
+}
+
+/** Replaces the logs of these fields by encoded replicas. */
+export function withoutLogs(
+  fields: readonly TypedField[],
+  data: RegisterValue,
+  versions: OtherVersions | undefined,
+): RegisterValue {
+  const logged = fields.filter(({ name }) => datumIn(data, name) instanceof RowLog)
+  return logged.reduce((next, field) => withDatum(field, next, encodedField(field, data, versions)), data)
+}
+
+/**
+ * Compacts the logs that have grown by the patches of other stores. Returns undefined if a log is much too long, and none of
+ * these fields has its layout. The store must then fetch a new snapshot.
+ */
+export function withShortLogs(
+  fields: readonly TypedField[],
+  data: RegisterValue,
+  versions: OtherVersions | undefined,
+): RegisterValue | undefined {
+  let next = data
+  for (const [name, log] of Object.entries(data)) {
+    if (!(log instanceof RowLog && isOvergrown(log))) continue
+    const field = fields.find(each => each.name === name && hasOwnLayout(each, data))
+    if (field !== undefined) next = { ...next, [name]: compacted(rowTypeOf(field, data, versions), log) }
+    else if (isOvergrown(log, 2)) return undefined
+  }
+  return next
 }

@@ -2,6 +2,7 @@
 
 import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
 import { checkValue } from '../../core/codec/check-value'
@@ -10,7 +11,7 @@ import type { NodeReply } from '../../node/node-event'
 import { askMembers } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
 import { checkFunction, refusePromise, unheard } from '../../store/context'
-import type { Field } from '../../store/plan'
+import type { Field, Plan } from '../../store/plan'
 import { containsType, fieldsWith, keysOf, shownFields } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
@@ -19,18 +20,20 @@ import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { shownType } from '../../types/contract'
 import type { Unreachable } from '../facts'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
+import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
+import { hasRows, recording, type UsedKeys } from '../rows/used-keys'
 import type { Strong } from './declaration'
 import type { CopyOptions, CopyRead } from './engine-copies'
-import { isTypeConflict, valueIn, versionsKnownTo, withChange, withValue } from './field-data'
+import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './field-data'
 import { watched } from './handle-warnings'
 import { hiddenProblem } from './hidden-entries'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
 import type { RegisterValue } from './register-value'
-import { checkData, checkSize, datumIn, isPlainDatum } from './register-value'
+import { checkData, checkSize, datumIn, entriesOf, hasLogs, isPlainDatum } from './register-value'
 import { keepRuns, takeRuns, withDigest } from './result-recovery'
 import { isDigest } from './results'
 
@@ -176,14 +179,20 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
       )
     }
   },
-  part: (fields, { changeFilter, groups = {} }) =>
-    agreedPart({ keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter }, groups),
+  part(fields, { changeFilter, groups = {}, sync }) {
+    const isReliable = sync?.isReliable === true
+    return agreedPart(
+      { keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter, isReliable },
+      groups,
+    )
+  },
   livePart,
   handle: (context, field) =>
     withLive(
       context,
       field,
       isPlainDatum(shownType(field.type)) ? registerHandle(context, field) : strongHandle(context, field),
+      { read: options => readEntries(context, field, options), show: data => shown(context, field, data) },
     ),
 }
 
@@ -218,10 +227,10 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
     ): Promise<Outcome<R>> {
       checkFunction(`${name}.change`, recipe)
       const watching = watched(`${name}.change`, recipe)
-      return update(context, [place], options, data => {
+      return update(context, [place], options, (data, used) => {
         let result: R | undefined
         const run = (edit: Edit<T>, value: Value<T>) => {
-          result = unheard(watching(edit, value))
+          result = unheard(used ? watching(recording(edit, used), recording(value, used)) : watching(edit, value))
           return result
         }
         const next = named(
@@ -297,9 +306,20 @@ function shown(context: StoreContext, place: StrongField, data: RegisterValue): 
 }
 
 function read(context: StoreContext, place: StrongField, options: AskOptions = {}): Promise<Outcome<unknown>> {
-  return ask(context, [place.key], undefined, place.datum.otherwise, options)
-    .then(outcome => mapOutcome(outcome, reply => shown(context, place, reply.kind === 'data' ? reply.data : {})))
+  return readEntries(context, place, options)
+    .then(outcome => mapOutcome(outcome, data => shown(context, place, data)))
     .catch(failureOf)
+}
+
+async function readEntries(
+  context: StoreContext,
+  place: StrongField,
+  options: AskOptions,
+): Promise<Outcome<RegisterValue>> {
+  const outcome = await ask(context, [place], undefined, place.datum.otherwise, options)
+  return mapOutcome(outcome, reply =>
+    entriesOf(reply.kind === 'data' ? (reply.data as RegisterValue) : {}, name => name === place.name),
+  )
 }
 
 async function readCopy(
@@ -326,22 +346,23 @@ async function update(
   context: StoreContext,
   places: readonly StrongField[],
   options: AskOptions = {},
-  change: (data: RegisterValue) => { readonly data: RegisterValue; readonly result: unknown },
+  change: (data: RegisterValue, used?: UsedKeys) => { readonly data: RegisterValue; readonly result: unknown },
   resultIn?: (data: RegisterValue) => unknown,
 ): Promise<Outcome<unknown>> {
   const startMs = context.clock.monotonicMs()
   const runs = takeRuns(context, options.operation)
   let thrown: { readonly error: unknown } | undefined
-  let mayHold = options.operation !== undefined
-  const guarded: RegisterChange = data => {
+  const guarded: RegisterChange = (data, _, used) => {
     thrown = undefined
     try {
       for (const place of places) checkUnwritten(context, place, data)
-      const { data: next, result } = change(data)
-      const checked = next === data ? data : checkData(next)
+      const { data: next, result } = change(data, used)
+      // Engines keep whole values, which earlier releases read too.
+      const stored =
+        context.strong && hasLogs(next) ? withoutLogs(places, next, versionsKnownTo(context.state())) : next
+      const checked = next === data ? data : checkData(stored)
       // An engine has limits of its own, and says so.
       if (context.strong === undefined) checkSize(data, checked)
-      mayHold = true
       if (result !== undefined) runs.push([result])
       // A register keeps null, and no undefined.
       return { data: checked, result: result === undefined ? [] : [result] }
@@ -351,9 +372,8 @@ async function update(
       return { data, result: null }
     }
   }
-  const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
   const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
-  const outcome = await ask(context, keys, guarded, otherwise, options)
+  const outcome = await ask(context, places, guarded, otherwise, options)
   if (outcome.kind === 'unknown') keepRuns(context, outcome.operation, runs)
   let result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
   if (isDigest(result)) {
@@ -363,16 +383,16 @@ async function update(
       const { deadline, signal } = options
       const leftMs = deadline && Math.max(0, duration(deadline) - (context.clock.monotonicMs() - startMs))
       const rest = { ...(signal && { signal }), ...(leftMs !== undefined && { deadline: leftMs }) }
-      const now = await ask(context, keys, undefined, 'fail', rest)
+      const now = await ask(context, places, undefined, 'fail', rest)
       if (now.kind !== 'ok') return unknown(options.operation as OperationId, now.reason)
-      if (now.value.kind === 'data') result = withDigest(digest, [[resultIn(now.value.data)]])
+      if (now.value.kind === 'data') result = withDigest(digest, [[resultIn(now.value.data as RegisterValue)]])
     }
     // Only a resumed operation gets here: any other has its result among its runs.
     if (result === undefined) return unknown(options.operation as OperationId, resultDropped)
   }
   if (result !== undefined) return mapOutcome(outcome, () => result[0])
-  if (thrown !== undefined && !(outcome.kind === 'unknown' && mayHold))
-    return failureOf((thrown as { readonly error: unknown }).error)
+  // An error counts only if the value that caused it was agreed on.
+  if (thrown !== undefined && outcome.kind === 'ok') return failureOf((thrown as { readonly error: unknown }).error)
   if (outcome.kind !== 'ok') return outcome
   return failed('The function threw in an earlier attempt, so nothing was changed. Start a new operation.')
 }
@@ -396,18 +416,28 @@ function groupOf({ plan, strong }: StoreContext, names: readonly string[]): read
   return places as readonly StrongField[]
 }
 
+/** The registers that hold a map or set. All their fields are used one by one, so that none has to carry that map. */
+const keysWithRows = /* @__PURE__ */ memoByIdentity(
+  (plan: Plan) => new Set(fieldsWith(plan, 'strong').flatMap(({ key, type }) => (hasRows(type) ? [key] : []))),
+)
+
 /** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
 function ask(
   context: StoreContext,
-  keys: readonly [string, ...string[]],
+  places: readonly StrongField[],
   change: RegisterChange | undefined,
   otherwise: Unreachable,
   options: AskOptions,
 ): Promise<Outcome<NodeReply>> {
   const { strong } = context
+  const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
   const [key] = keys
+  const rows =
+    strong === undefined && keysWithRows(context.plan).has(key)
+      ? { fields: places, known: lastValueOf(context.state<WithLastValues>(), (places[0] as StrongField).name) }
+      : undefined
   const request: StrongRequest =
-    change === undefined ? { kind: 'read', key, otherwise } : { kind: 'update', key, change, otherwise }
+    change === undefined ? { kind: 'read', key, otherwise, rows } : { kind: 'update', key, change, otherwise, rows }
   const asked = { keys, ...(change && { change }), isQueued: otherwise === 'queue' }
   const instead = strong && (() => strong.ask(asked, options).finally(() => change && context.watchers.tell()))
   return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)

@@ -38,11 +38,13 @@ export function leaderAfterRound(context: StrongContext, key: string, from: stri
 }
 
 /** Returns the member that is to carry out an operation of this member; undefined if it proposes itself. */
-export function leaderFor(context: StrongContext, key: string, { kind }: StrongWork): string | undefined {
+export function leaderFor(context: StrongContext, key: string, work: StrongWork): string | undefined {
   const { members, self, strong, moment, eventual } = context
   const leader = strong.queues.get(key)?.leader
   if (leader === undefined || leader.untilMs <= moment.monotonicMs) return undefined
-  if ((kind !== 'read' && kind !== 'update') || members.next !== undefined) return undefined
+  // The clients of maps need no turns, and that queue would carry the whole map.
+  if ((work.kind !== 'read' && work.kind !== 'update') || work.rows !== undefined || members.next !== undefined)
+    return undefined
   const areMembers = members.members.includes(self) && members.members.includes(leader.name)
   return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
 }

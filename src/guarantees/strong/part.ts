@@ -3,7 +3,6 @@
  */
 
 import { invariant, show } from '../../core/base/error'
-import { isWellFormed } from '../../core/clock/replica-id'
 import { votingWith } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
@@ -11,14 +10,14 @@ import { sizeOfPart } from '../../node/replicated/memory-limits'
 import type { Groups } from '../../node/replicated/partial-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { RunTimer } from '../membership/operations'
-import { dropDamaged, isHiddenAsk, isHiddenRequest } from '../membership/operations'
+import { isHiddenAsk, isHiddenRequest } from '../membership/operations'
 import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
-import { loadAcceptors } from './acceptor'
+import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
-import { strongCodec } from './codec'
 import { lookAtRelays } from './forward'
 import { deniesHidden, isRepeatedChange } from './hidden-entries'
+import { strongCodec } from './message-codec'
 import type { StrongMessage, StrongRequest } from './messages'
 import {
   emptyStrong,
@@ -31,13 +30,18 @@ import {
   strongTimer,
 } from './proposer'
 import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
+import { memoryOf } from './register-value'
 import { changedData } from './round'
+import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
+import { leaveRows, lookAtRows, receiveRowsAsk } from './row-server'
+import { completeMessage, shortenSent } from './short-votes'
 import type { Ended, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
 
 type StrongTimer =
   | RunTimer
-  | readonly ['strong', 'queue', key: string]
+  | readonly ['strong', 'queue' | 'rows', key: string]
+  | readonly ['strong', 'call', attempt: number]
   | readonly ['strong', 'relays' | 'move' | 'renew']
 
 /**
@@ -50,7 +54,7 @@ export function agreedPart(
   settings: StrongSettings,
   groups: Groups,
 ): Part<WithStrong, StrongMessage, StrongRequest, StrongTimer> {
-  const wrong = settings.keys.find(key => key === membersKey || key.length > 256 || !isWellFormed(key))
+  const wrong = settings.keys.find(key => key === membersKey || !isValidKey(key))
   invariant(
     wrong === undefined,
     'argument',
@@ -64,11 +68,19 @@ export function agreedPart(
     codec: strongCodec,
     start: (context, event) => loadAcceptors(context, settings, event),
     request(context, event) {
-      if (event.request.kind === 'members' || !isHiddenRequest(context, groups, event.request.key, event))
-        requestStrong(context, settings, event)
+      if (event.request.kind !== 'members' && isHiddenRequest(context, groups, event.request.key, event)) return
+      if (!requestsRows(context, settings, event)) requestStrong(context, settings, event)
     },
-    cancel: endStrong,
-    message(context, from, message) {
+    cancel: (context, id) => cancelCall(context, settings, id) ?? endStrong(context, id),
+    message(context, from, came) {
+      if (receivesForCall(context, settings, from, came)) return
+      if (came.kind === 'refusal') leaveRows(context, settings, from, came.name.attempt)
+      if (came.kind === 'rows ask') {
+        receiveRowsAsk(context, settings, from, came)
+        return
+      }
+      const message = from === context.self ? came : completeMessage(context, settings, from, came)
+      if (message === undefined) return
       if (!('key' in message)) recordAnswer(context, from, message.name)
       if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
         if (isHiddenAsk(context, groups, from, message)) return
@@ -80,6 +92,8 @@ export function agreedPart(
     timer(context, timer) {
       if (timer[1] === 'run') strongTimer(context, timer)
       else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
+      else if (timer[1] === 'rows') lookAtRows(context, settings, timer[2])
+      else if (timer[1] === 'call') callTimer(context, settings, timer[2])
       else if (timer[1] === 'relays') lookAtRelays(context)
       else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
       else startMove(context, settings, [])
@@ -87,31 +101,38 @@ export function agreedPart(
     connected(context, event) {
       recordConnected(context, event)
       memberConnected(context, event.peer)
+      findMembers(context, event.peer)
+      if (event.denied?.length) dropCopies(context)
       if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
     },
     disconnected(context, peer) {
       recordDisconnected(context, peer)
+      findMembers(context, peer)
+      leaveRows(context, settings, peer)
       leaveQueues(context, peer)
       proxyLost(context, peer)
     },
     votesLost(context) {
-      const lost = dropDamaged(context, 'strong/', context.strong.lost)
-      context.strong = strongWith(context.strong, { lost, hints: new Map() })
+      dropLostVotes(context)
+      context.strong = strongWith(context.strong, { hints: new Map() })
       for (const run of context.strong.running) retry(context, run)
     },
     epochChanged: strongInNewEpoch,
     epochEntered(context) {
+      findMembers(context)
       const { move } = context.strong
       if (move !== undefined && move.epoch < context.members.epoch) endMove(context)
     },
     followUp: context => followUp(context, settings),
+    afterEvent: (context, before) => shortenSent(context, settings, before as Partial<WithStrong>),
     hasChanged(before, after, key) {
       const [old, now] = [before, after].map(({ strong }) => strong?.acceptors.get(key)?.value?.value)
       return old !== now && changedData(old, now).length > 0
     },
     bytes({ strong }) {
       let bytes = 0
-      for (const acceptor of strong.acceptors.values()) bytes += sizeOfPart(acceptor)
+      for (const { value } of strong.acceptors.values())
+        if (value) bytes += sizeOfPart(value.rows) + memoryOf(value.value)
       return bytes
     },
   }

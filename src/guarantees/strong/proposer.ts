@@ -6,6 +6,7 @@
 
 import { once } from '../../core/base/memo'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { orderedMap } from '../../core/collections/ordered-map'
 import { cancelTimer, note, reply, send, setTimer, votingWith } from '../../node/effects'
 import { configurationOf } from '../../node/member-quorums'
 import { membersKey, votersOf } from '../../node/members'
@@ -50,7 +51,7 @@ import {
 import { chooseProxy, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
 import type { RegisterValue } from './register-value'
 import { checkData } from './register-value'
-import { trimRows } from './results'
+import { trimRows, writersMax } from './results'
 import { mayGiveWay, roundOn } from './round'
 import type { Ended, StrongContext } from './state'
 import {
@@ -65,7 +66,7 @@ import {
 /** Strong data of which nobody has asked yet. */
 export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
   return {
-    acceptors: new Map(),
+    acceptors: orderedMap(),
     lost: [],
     ended: [],
     running: [],
@@ -77,6 +78,7 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
     relays: new Map(),
     isRelayTimed: false,
     avoided: new Map(),
+    rows: { saved: orderedMap(), caughtUp: orderedMap(), queues: orderedMap(), calls: [], copies: orderedMap() },
   }
 })
 
@@ -114,7 +116,7 @@ export function enqueue(context: StrongContext, operation: WaitingOperation): vo
 
 /** Whether it changes a register for this node itself. */
 export function isOwnChange({ kind }: StrongWork): boolean {
-  return kind === 'update' || kind === 'members' || kind === 'settle' || kind === 'renew'
+  return kind === 'update' || kind === 'batch' || kind === 'members' || kind === 'settle' || kind === 'renew'
 }
 
 /** Begins the next operation of a key, if none runs. */
@@ -177,8 +179,11 @@ function operationOf(
   options: CasOptions<RegisterValue>,
 ): RunningOperation['operation'] {
   if (work.kind === 'round') return casPrepared(id, found => roundOn(work, found), options)
+  if (work.kind === 'batch') return casPrepared(id, work.prepared, options)
   const change = changeOf(context, work)
-  return change === undefined ? casRead(id, options) : casChange(id, change, options)
+  return change === undefined
+    ? casRead(id, options)
+    : casChange(id, change, 'rows' in work && work.rows ? { ...options, rowsMax: writersMax } : options)
 }
 
 function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterValue, unknown> | undefined {
@@ -455,7 +460,7 @@ export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
   // Nobody answers one that was removed, so what waits there would wait for ever.
   context.strong = strongWith(context.strong, { hints: new Map(), waiting: context.isRemoved ? [] : waiting })
-  const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round') : []
+  const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
   for (const each of told) reply(context, each.id, refusalOf(each, removed))
   abortOutdated(context, context.strong.running, (run, event) => step(context, run, event))
 }

@@ -16,6 +16,7 @@ import { takeEarly } from './clients'
 import { carriedBefore, isRenewed, membersFromJson } from './members-register'
 import type { StrongMessage } from './messages'
 import { enqueue, replyTo } from './proposer'
+import { batchEnded } from './row-server'
 import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './state'
 import { strongWith } from './state'
 
@@ -36,6 +37,10 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
     return
   }
   followOwn(context, { run, outcome })
+  if (work.kind === 'batch') {
+    batchEnded(context, settings, ended)
+    return
+  }
   if (work.kind === 'read' || work.kind === 'update') {
     reply(context, run.id, replyTo(run, outcome))
     return

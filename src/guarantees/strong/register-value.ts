@@ -5,19 +5,23 @@
  */
 
 import { InvariantError, show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
+import { memoByIdentity } from '../../core/base/memo'
+import { sameBytes } from '../../core/codec/byte-values'
 import { checkValue } from '../../core/codec/check-value'
 import { sizeOfValue } from '../../core/codec/size-writer'
 import type { Json } from '../../core/codec/value'
-import { recordOf } from '../../core/codec/value'
+import { recordOf, valuesEqual } from '../../core/codec/value'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import type { AnyCrdt } from '../../types/contract'
+import { logOf, RowLog } from '../rows/row-log'
 
 /** The data with what JSON cannot hold refused. */
 export function checkData<Data extends { readonly [name: string]: unknown }>(data: Data): Data {
   const names = Object.keys(data).sort()
   return recordOf(
     names,
-    names.map(name => (data[name] instanceof Uint8Array ? data[name] : checkValue(data[name]))),
+    names.map(name => (isBytesOrLog(data[name]) ? data[name] : checkValue(data[name]))),
   ) as Data
 }
 
@@ -36,7 +40,45 @@ export function checkSize(before: RegisterValue, after: RegisterValue): void {
   throw new InvariantError('value', tooLarge(what, bytes))
 }
 
-const bytesOf = (datum: StrongDatum): number => (datum instanceof Uint8Array ? datum.length : sizeOfValue(datum))
+export const isBytesOrLog = (datum: unknown): datum is Uint8Array | RowLog =>
+  datum instanceof Uint8Array || datum instanceof RowLog
+
+/** Logs are equal if they have the same history. */
+export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {
+  if (a === b) return true
+  if (a instanceof RowLog || b instanceof RowLog)
+    return isBytesOrLog(a) && isBytesOrLog(b) && logOf(a).last.id === logOf(b).last.id
+  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return !(a instanceof Uint8Array) && valuesEqual(a, b)
+  return sameBytes(a, b)
+}
+
+/** Returns the bytes that an entry takes in a message. */
+function bytesOf(datum: StrongDatum): number {
+  if (datum instanceof RowLog) return datum.snapshot.length + datum.patchBytes + 4 * datum.count
+  return datum instanceof Uint8Array ? datum.length : sizeOfValue(datum)
+}
+
+export function bytesOfAll(value: RegisterValue = {}): number {
+  return Object.values(value).reduce((sum: number, datum) => sum + bytesOf(datum), 0)
+}
+
+/** Returns true if a value holds the log of a map or set. */
+export function hasLogs(value: RegisterValue | undefined): boolean {
+  for (const name in value) if (value[name] instanceof RowLog) return true
+  return false
+}
+
+/** Decoded rows take about this many times the memory of their bytes. */
+const decodedTimes = 6
+
+/** Estimates the memory of a value, including the decoded rows of its logs. */
+export const memoryOf = (value: RegisterValue | undefined): number => (value === undefined ? 0 : memoryOfEntries(value))
+
+const memoryOfEntries = /* @__PURE__ */ memoByIdentity((value: RegisterValue): number => {
+  const sizeOf = (datum: StrongDatum): number =>
+    datum instanceof RowLog ? decodedTimes * bytesOf(datum) : heapSize(datum)
+  return Object.values(value).reduce((sum: number, datum) => sum + sizeOf(datum), 0)
+})
 
 /** Whether a strong datum of this type is kept as a plain value. */
 export function isPlainDatum(type: AnyCrdt): boolean {
@@ -63,13 +105,22 @@ export function fieldsOfEntries(entries: readonly string[]): readonly string[] {
   return [...new Set(entries.map(fieldOfEntry))].sort()
 }
 
+/** Returns the entries of some fields, with their layouts. */
+export function entriesOf(data: RegisterValue, isWanted: (field: string) => boolean): RegisterValue {
+  const names = Object.keys(data).filter(name => isWanted(fieldOfEntry(name)))
+  return recordOf(
+    names,
+    names.map(name => data[name]),
+  ) as RegisterValue
+}
+
 /** Returns undefined for an entry that was never written, also if it is named like a property of all objects. */
 export function datumIn(data: RegisterValue, name: string): StrongDatum | undefined {
   return Object.hasOwn(data, name) ? data[name] : undefined
 }
 
-/** A plain value, or the encoded replica of a data type: which of them, the type of the field tells. */
-export type StrongDatum = Json
+/** A plain value, an encoded replica, or the log of a map or set. The type of the field tells the first two apart. */
+export type StrongDatum = Json | RowLog
 
 /** The data of a group, by name. What was never written is absent. */
 export interface RegisterValue {

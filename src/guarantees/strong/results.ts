@@ -9,13 +9,22 @@ import { sizeOfValue } from '../../core/codec/size-writer'
 import { messageBytesDefault } from '../../node/sync/item-size'
 import { checked } from '../../node/wire/blobs'
 import type { CasRow } from '../../quorum/cas-state'
+import { bytesOfAll, type RegisterValue } from './register-value'
 
 /** Stands for a result that is no longer stored. The results of handles are arrays or null, so none looks like it. */
 export interface Digest {
   readonly digest: readonly [number, number]
 }
 
-/** The bytes for all results of a register. */
+/**
+ * How many writers a register with maps or sets remembers. Its clients do not wait for each other, so thousands can write between a
+ * client's first attempt and its retry.
+ */
+export const writersMax = 4096
+/** How many writers any other register remembers. */
+const recentMax = 128
+
+/** The bytes for the results of the recent writers. */
 const resultBytesMax = 16 * 1024
 /** A result up to this size always stays: a digest would save nothing. */
 const smallBytes = 16
@@ -54,9 +63,12 @@ export function withinBytes(
  * writer is still retrying, unless it is much larger than the value.
  */
 export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasRow[] {
+  // Older rows have been trimmed before, and are too many to look at again.
+  if (rows.length > 2 * recentMax)
+    return [...rows.slice(0, -2 * recentMax), ...trimRows(rows.slice(-2 * recentMax), value)]
   return withinBytes(rows, resultBytesMax, ({ place, result }) => {
     if (place + 1 !== rows.at(-1)?.place) return false
-    const valueBytes = sizeOfValue(value)
+    const valueBytes = bytesOfAll(value as RegisterValue | undefined)
     return sizeOfValue(result) <= Math.min(2 * valueBytes, messageBytesDefault - valueBytes)
   })
 }

@@ -2,11 +2,10 @@
  * What a round for peers without a vote proposes, and how states of a register are compared for it.
  */
 
-import { sameBytes } from '../../core/codec/byte-values'
 import { valuesEqual } from '../../core/codec/value'
 import type { CasRow, CasState } from '../../quorum/cas-state'
-import type { RegisterValue, StrongDatum } from './register-value'
-import { datumIn, fieldsOfEntries } from './register-value'
+import type { RegisterValue } from './register-value'
+import { datumIn, fieldsOfEntries, isSameDatum } from './register-value'
 import type { RoundWork } from './state'
 
 /** The register that a round proposes: what was prepared if that was made of what it finds, else just what it finds. */
@@ -36,9 +35,4 @@ export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValu
 export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
   return fieldsOfEntries([...names].filter(name => !isSameDatum(datumIn(before, name), datumIn(after, name))))
-}
-
-function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {
-  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return !(a instanceof Uint8Array) && valuesEqual(a, b)
-  return sameBytes(a, b)
 }

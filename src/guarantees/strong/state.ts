@@ -4,21 +4,26 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
+import type { OrderedMap } from '../../core/collections/ordered-map'
 import type { ChangeFilter } from '../../node/change-filter'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { AcceptorState } from '../../quorum/acceptor'
+import type { Ballot } from '../../quorum/ballot'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/cas-operation'
 import type { CasState } from '../../quorum/cas-state'
 import type { TypedField } from '../membership/field-types'
 import type { StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
+import type { RowCall, RowCopy, RowQueue } from './row-state'
 
 /** What strong data are made of. */
 export interface StrongSettings {
   readonly keys: readonly string[]
   readonly fields: readonly (TypedField & { readonly key: string })[]
   readonly operationsMax: number
+  /** True if connections lose and repeat nothing. */
+  readonly isReliable?: boolean
   /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
   readonly changeFilter: ChangeFilter | undefined
 }
@@ -29,7 +34,7 @@ export type StrongAcceptor = AcceptorState<CasState<RegisterValue>>
 /** The strong data of a node. */
 export interface StrongState {
   /** The acceptors by key, those that were asked at least once. */
-  readonly acceptors: ReadonlyMap<string, StrongAcceptor>
+  readonly acceptors: OrderedMap<StrongAcceptor>
   /** Keys whose record is damaged: what was promised there is forgotten, so this node has no vote on them. */
   readonly lost: readonly string[]
   /** Operations that have ended in this step. */
@@ -50,6 +55,37 @@ export interface StrongState {
   readonly isRelayTimed: boolean
   /** Members that were silent, and until when nothing is passed on to them. */
   readonly avoided: ReadonlyMap<string, number>
+  readonly rows: RowsState
+}
+
+/** What makes maps and sets cost per key. */
+export interface RowsState {
+  /** What is on disk of each register. */
+  readonly saved: OrderedMap<SavedRegister>
+  /** For each member and register, the last accept that was repeated because the member lacked its base. */
+  readonly caughtUp: OrderedMap<Ballot>
+  /** On a member: the clients that wait, by register. */
+  readonly queues: OrderedMap<RowQueue>
+  /** On a client: its operations under way, one per register, and what it knows of each register. */
+  readonly calls: readonly RowCall[]
+  readonly copies: OrderedMap<RowCopy>
+}
+
+/** What is on disk of a register. */
+export interface SavedRegister {
+  readonly wholeBytes: number
+  /** The number of differences that count, and their bytes. */
+  readonly count: number
+  readonly diffBytes: number
+  /** The largest number of any record, or -1. A crash may have left differences that the whole record replaces. */
+  readonly top: number
+}
+
+export function setRows(context: StrongContext, parts: Partial<RowsState>): void {
+  const { saved, caughtUp, queues, calls, copies } = context.strong.rows
+  context.strong = strongWith(context.strong, {
+    rows: Object.assign({ saved, caughtUp, queues, calls, copies }, parts),
+  })
 }
 
 /** An ask of a peer that another member answers. */
@@ -69,14 +105,15 @@ export interface Relay {
 
 /** Strong data with some parts changed. Written out, since a spread takes ten times as long. */
 export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
-  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided } = strong // biome-ignore format: one line
-  return Object.assign({ acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided }, parts) // biome-ignore format: one line
+  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } = strong // biome-ignore format: one line
+  return Object.assign({ acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows }, parts) // biome-ignore format: one line
 }
 
 /** What is done to a register: for a client, or as a part of a change of members. */
 export type StrongWork =
   | StrongRequest
   | RoundWork
+  | BatchWork
   /** Carries a register over to the next members, by a read in the joint epoch. */
   | { readonly kind: 'transfer' }
   /** Starts a joint epoch with the same members, so that this member catches up. */
@@ -92,6 +129,13 @@ export interface RoundWork {
   readonly next: CasState<RegisterValue> | undefined
   readonly made: readonly QueuedClient[]
   readonly readers: readonly QueuedClient[]
+}
+
+/** One round for the clients of maps and sets (`row-server.ts`). It was queued in `epoch`. */
+export interface BatchWork {
+  readonly kind: 'batch'
+  readonly prepared: (found: CasState<RegisterValue>) => CasState<RegisterValue>
+  readonly epoch: number
 }
 
 /** A peer without a vote that waits for an answer. */

@@ -118,11 +118,11 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
   })
 }
 
-/** Returns an empty name for anything but the name of a part without a number. */
+/** Returns an empty name for anything but the name of a part without a number. Strong data has further messages by name. */
 function readPartName(from: BlobReader): string {
   try {
     const name = readText(from)
-    return numbered.some(([known]) => known === name) ? '' : name
+    return name !== 'strong' && numbered.some(([known]) => known === name) ? '' : name
   } catch (error) {
     if (error instanceof DecodeError) return ''
     throw error

@@ -1,14 +1,10 @@
 /** The saved content of a room: the values of its fields, and the rows that differ between two versions of it. */
 
-import { memoByIdentity } from '../../core/base/memo'
 import { champGet, emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
+import { orderedMap } from '../../core/collections/ordered-map'
 import type { Schema } from '../../guarantees/schema'
-import { decodeAcceptor } from '../../guarantees/strong/codec'
-import { valueIn, versionsKnownTo } from '../../guarantees/strong/field-data'
-import type { RegisterValue } from '../../guarantees/strong/register-value'
-import { changedData } from '../../guarantees/strong/round'
 import { confirmedOf } from '../../node/outbox/context'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
@@ -19,32 +15,27 @@ import { behindView } from '../../types/champ-view'
 import { fieldView } from '../../types/contract'
 import { looksSame } from '../../types/looks-same'
 import type { StructState } from '../../types/struct'
-import { applyChanges, identityIn, type Records } from '../records'
+import { identityIn, type Records } from '../records'
 import { keptStorage, type Loaded } from '../saved-storage'
 import { ignore } from '../waiting'
 import { type QuorumCopies, quorumCopiesAfter, quorumCopiesOf, quorumValue } from './quorum-copies'
+import { isSameStrong, type StrongCopies, strongCopiesAfter, strongCopiesOf, strongValue } from './strong-copies'
 
-/**
- * The states of both classes, the records of strong fields, and the quorum fields. A room has one member, so its votes
- * are final.
- */
+/** The states of both classes, and the strong and quorum fields. A room has one member, so its votes are final. */
 export interface Content {
   readonly eventual: unknown
   readonly causal: unknown
-  readonly votes: ReadonlyMap<string, Uint8Array>
+  readonly strong: StrongCopies
   readonly quorum: QuorumCopies
 }
 
-const isVote = (key: string): boolean => key.startsWith('strong/')
-
-/** Returns the content of a store that has just read these records. */
-export function contentOf(context: StoreContext, records: ReadonlyMap<string, Uint8Array>): Content {
+/** Returns the content of a store that has just read its records. */
+export function contentOf(context: StoreContext): Content {
   const state = context.state()
-  const votes = new Map([...records].filter(([key]) => isVote(key)))
   return {
     eventual: confirmedOf(state, 'eventual').state,
     causal: confirmedOf(state, 'causal').state,
-    votes,
+    strong: strongCopiesOf(context),
     quorum: quorumCopiesOf(context),
   }
 }
@@ -55,12 +46,10 @@ export function contentAfter(context: StoreContext, before: Content, changes: re
     const isWritten = changes.some(({ key, value }) => value && key.startsWith(of) && /^\w+\/(whole\/)?\d+$/.test(key))
     return (isWritten && context.state()[of].disk.writing?.state) || before[of]
   }
-  const voted = changes.filter(({ key }) => isVote(key))
-  const votes = voted.length === 0 ? before.votes : applyChanges(new Map(before.votes), voted)
   return {
     eventual: stateOf('eventual'),
     causal: stateOf('causal'),
-    votes,
+    strong: strongCopiesAfter(before.strong, changes),
     quorum: quorumCopiesAfter(context, before.quorum, changes),
   }
 }
@@ -83,7 +72,7 @@ export async function openCopy(schema: Schema, { records: given, exported }: Loa
   const { store, context } = await openWithParts(schema, options, identityIn(records))
   try {
     if (exported !== undefined) store.import(exported)
-    return { context, content: contentOf(context, records), records }
+    return { context, content: contentOf(context), records }
   } finally {
     await store.close()
   }
@@ -91,23 +80,11 @@ export async function openCopy(schema: Schema, { records: given, exported }: Loa
 
 const isLocal = (field: Field): field is LocalField => 'of' in field
 
-const recordOf = ({ key }: Field, { votes }: Content): Uint8Array | undefined => votes.get(`strong/${key}`)
-
-const decoded = /* @__PURE__ */ memoByIdentity((bytes: Uint8Array) => decodeAcceptor(bytes).value?.value ?? {})
-const registerIn = (bytes: Uint8Array | undefined): RegisterValue => (bytes ? decoded(bytes) : {})
-
-/** The values that were read from a record, since decoding a map costs as much as the map. */
-const valuesIn = /* @__PURE__ */ memoByIdentity((_: Uint8Array) => new Map<Field, unknown>())
-
 /** Returns the value of a field that is not weak. */
 export function fieldValue(context: StoreContext, field: Field, content: Content): unknown {
   if (isLocal(field)) return fieldView(context.plan[field.of], content[field.of] as StructState, field.at)
   if (field.datum.guarantee === 'quorum') return quorumValue(field, content.quorum)
-  const [state, bytes] = [context.state(), recordOf(field, content)]
-  const known = bytes ? valuesIn(bytes) : new Map<Field, unknown>()
-  if (known.has(field)) return known.get(field)
-  known.set(field, valueIn(field, registerIn(bytes), versionsKnownTo(state)))
-  return known.get(field)
+  return strongValue(context, field, content.strong)
 }
 
 /** The view of a map or a set. */
@@ -141,18 +118,14 @@ export function changedKeys(context: StoreContext, field: Field, before: Content
 const emptyContent = ({ plan }: StoreContext): Content => ({
   eventual: plan.eventual.bottom,
   causal: plan.causal.bottom,
-  votes: new Map(),
+  strong: orderedMap(),
   quorum: emptyChamp(),
 })
 
 function isUnchanged({ plan }: StoreContext, field: Field, before: Content, after: Content): boolean {
   if (field.datum.guarantee === 'quorum')
     return champGet(before.quorum, field.key) === champGet(after.quorum, field.key)
-  if (!isLocal(field)) {
-    const [old, now] = [recordOf(field, before), recordOf(field, after)]
-    // Each strong read writes a record, with the same data.
-    return old === now || !changedData(registerIn(old), registerIn(now)).includes(field.name)
-  }
+  if (!isLocal(field)) return isSameStrong(field, before.strong, after.strong)
   const [old, now] = [before[field.of], after[field.of]] as [StructState, StructState]
   // A migration can derive a field from others.
   return old === now || (old[field.at] === now[field.at] && !plan[field.of].children[field.at]?.[1].viewIn)

@@ -112,7 +112,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
 
   const isBehind = (): boolean => deliveries.some(each => each.isBehind())
   const { records, damaged } = disk.session
-  start(records, contentOf(context, records), damaged.length + context.state().damaged.length === 0)
+  start(records, contentOf(context), damaged.length + context.state().damaged.length === 0)
   return {
     isBehind,
     async write(changes) {

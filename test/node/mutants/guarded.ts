@@ -39,7 +39,7 @@ const askedIn = ({ message }: Message): Asked | undefined =>
   message.to === 'strong' && 'ask' in message ? message : undefined
 
 const withAcceptor = (state: NodeState, key: string, acceptor: StrongAcceptor): NodeState => {
-  const acceptors = new Map(state.strong.acceptors).set(key, acceptor)
+  const acceptors = state.strong.acceptors.with(key, acceptor)
   return { ...state, strong: { ...state.strong, acceptors } }
 }
 

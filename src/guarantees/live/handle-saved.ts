@@ -1,0 +1,52 @@
+/**
+ * Connects the live value of a field with its saved copy (`last-values.ts`).
+ */
+
+import { InvariantError } from '../../core/base/error'
+import { mapOutcome, type Outcome } from '../../core/base/outcome'
+import { DecodeError } from '../../core/codec/decode-error'
+import { isAlone } from '../../node/members'
+import type { StoreContext } from '../../store/context'
+import type { Field } from '../../store/plan'
+import type { AskOptions } from '../../store/receipt'
+import type { RegisterValue } from '../strong/register-value'
+import { type KeepRequest, lastValueOf, type WithLastValues } from './last-values'
+
+/** A field's value as entries that can be saved. */
+export interface Saveable<V> {
+  readonly read: (options: AskOptions) => Promise<Outcome<RegisterValue>>
+  /** Throws if the entries are of another type. */
+  readonly show: (data: RegisterValue) => V
+}
+
+/** Reads a field for its subscribers, and saves the result. */
+export async function readAndSave<V>(
+  context: StoreContext,
+  field: Field,
+  { read, show }: Saveable<V>,
+  options: AskOptions,
+): Promise<Outcome<V>> {
+  return mapOutcome(await read(options), data => {
+    const value = show(data)
+    const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
+    // A sole member can always read its own data.
+    const isNeeded = context.currentNode().disk.found !== undefined && (isInEngine || !isAlone(context.state()))
+    if (isNeeded && !context.isClosed) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
+    return value
+  })
+}
+
+/** Returns the value that was saved before a reload; undefined if there is none that this schema can read. */
+export function savedValue<V>(
+  context: StoreContext,
+  field: Field,
+  { show }: Saveable<V>,
+): { readonly value: V } | undefined {
+  const data = lastValueOf(context.state<WithLastValues>(), field.name)
+  try {
+    return data && { value: show(data) }
+  } catch (error) {
+    if (error instanceof InvariantError || error instanceof DecodeError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * The patches of a `RowLog`: a patch replaces whole rows, and deletes others.
+ *
+ * Rows are never joined, so a dot only has to be unique within its row. That lets clients change different rows at the same time,
+ * all under the one writer of strong data.
+ */
+
+import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../core/clock/causal-context'
+import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { mapReplicas } from '../../core/clock/replica-map'
+import { hashWriter } from '../../core/codec/hash-writer'
+import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import type { Scalar } from '../../core/collections/key'
+import { type BlobReader, readBlobs, withBlobs } from '../../node/wire/blobs'
+import { encode } from '../../replica/encode'
+import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { type Patch, type RowLog, withSnapshot } from './row-log'
+
+/** A version of a type with rows. */
+export type Rows = Delta<AnyCrdt>
+
+/** A type with rows, and the function that decodes its replicas in whichever layout they were written. */
+export interface RowType {
+  readonly type: AnyCrdt
+  readonly layout: unknown
+  readonly decode: (bytes: Uint8Array) => Rows
+}
+
+/** All changes have this writer. */
+export const strongWriter: ReplicaId = /* @__PURE__ */ replicaId('strong')
+
+/** Returns a version with other rows that has seen what both have seen. It keeps one mark per writer, since it is never merged. */
+function withState(state: AnyChamp, a: Rows, b: Rows = a): Rows {
+  const stamp = Math.max(a.stamp, b.stamp)
+  const seen = mapReplicas(joinContexts(a.seen, b.seen), runs => [1, runs.at(-1) as number])
+  const chains = mapReplicas(seen, ([, counter]) => [{ counter: counter as number, hash: 1, stamp }])
+  return makeDelta(false, seen, emptyContext(), chains, stamp, state)
+}
+
+/** Returns a version that has only the rows with these keys. */
+export function someRows(rows: Rows, keys: readonly Scalar[]): Rows {
+  const entries = keys.map(key => [key, champGet(rows.state, key)] as const)
+  return withState(champOf(entries.filter(([, row]) => row !== undefined)), rows)
+}
+
+/** Returns a 53-bit hash of some rows. It includes their dots, so it also tells writes of equal values apart. */
+export function digestOfRows(type: AnyCrdt, state: AnyChamp, salt: number): number {
+  const writer = hashWriter(salt)
+  writer.fieldIndex = new Map()
+  type.write(writer, state)
+  const { low, high } = writer.lanes()
+  return (high >>> 11) * 0x1_0000_0000 + low
+}
+
+/** Returns the patch from one version to the next; undefined if no row differs. */
+export function patchBetween(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
+  const keys: Scalar[] = []
+  eachDifference(before.state as AnyChamp, after.state, key => keys.push(key))
+  if (keys.length === 0) return undefined
+  const written = withoutHistory(type, someRows(after, keys))
+  const deleted = keys.filter(key => champGet(written.state, key) === undefined)
+  return withBlobs(to => {
+    to.head.list(deleted, key => to.head.value(key))
+    to.blob(encode(type, written))
+  })
+}
+
+/** Reads a list of keys. Throws `DecodeError`. */
+export function readKeys({ head }: BlobReader): readonly Scalar[] {
+  return head.list(() => {
+    const key = head.value()
+    return key === null || typeof key !== 'object' ? (key as Scalar) : head.refuse('a key', key)
+  })
+}
+
+/** A decoded patch. */
+export interface RowChanges {
+  readonly deleted: readonly Scalar[]
+  readonly written: Rows
+}
+
+/** Throws `DecodeError`. */
+export function decodePatch({ decode }: RowType, patch: Uint8Array): RowChanges {
+  const [deleted, bytes] = readBlobs(patch, {}, from => [readKeys(from), from.blob()] as const)
+  return { deleted, written: decode(bytes) }
+}
+
+/** Returns true if a client's patch writes only these keys, and if the result could be encoded and decoded again. */
+export function fits({ deleted, written }: RowChanges, rows: Rows, keys: readonly Scalar[] | undefined): boolean {
+  const { names, seen, ahead } = written
+  const isKnown = (id: ReplicaId): boolean => id === strongWriter || highestOf(seen, id) <= highestOf(rows.seen, id)
+  if (names || !seen.ids.every(isKnown) || ahead.ids.includes(strongWriter)) return false
+  if (!contextsDisjoint(ahead, rows.seen)) return false
+  if (keys === undefined) return true
+  const allowed = new Set(keys)
+  let isAllowed = deleted.every(key => allowed.has(key))
+  champEach(written.state as AnyChamp, (_, key) => {
+    isAllowed &&= allowed.has(key)
+  })
+  return isAllowed
+}
+
+/** The rows of a version, and how many versions were decoded since older ones were last released. */
+interface Decoded extends Pick<RowType, 'type' | 'layout'> {
+  readonly rows: Rows
+  readonly age: number
+}
+
+const decoded = /* @__PURE__ */ new WeakMap<Patch, Decoded>()
+/** This many decoded versions stay, so that a change that was not agreed on costs no new decoding. */
+const decodedMin = 160
+
+/**
+ * Returns the rows of a log. It decodes only the patches since the last call, and all other rows keep their identity.
+ *
+ * @throws DecodeError
+ */
+export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
+  const decodedAt = (patch: Patch): Decoded | undefined => {
+    const found = decoded.get(patch)
+    return found?.type === rowType.type && found.layout === rowType.layout ? found : undefined
+  }
+  const patches: Uint8Array[] = []
+  let start = log.last
+  for (; decodedAt(start) === undefined && patches.length < log.count; start = start.parent as Patch)
+    patches.push(start.bytes)
+  const known = decodedAt(start)
+  if (known !== undefined && patches.length === 0) return known.rows
+  let rows = known?.rows ?? rowType.decode(log.snapshot)
+  const owner = {}
+  for (const patch of patches.reverse()) {
+    const { deleted, written } = decodePatch(rowType, patch)
+    let state: AnyChamp = rows.state
+    for (const key of deleted) state = champUpdate(state, key, () => undefined, owner)
+    if (state.size === 0) state = written.state
+    else
+      champEach(written.state as AnyChamp, (row, key) => {
+        state = champUpdate(state, key, () => row, owner)
+      })
+    rows = withState(state, rows, written)
+  }
+  const age = ((known?.age ?? 0) + 1) % decodedMin
+  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age })
+  if (age === 0) releaseOld(log.last)
+  return rows
+}
+
+function releaseOld(last: Patch): void {
+  let count = 0
+  for (let patch: Patch | undefined = last; patch !== undefined && count < 2 * decodedMin; patch = patch.parent)
+    if (decoded.has(patch) && ++count > decodedMin) decoded.delete(patch)
+}
+
+/** Returns the same version on a new snapshot. The snapshot has the layout of `type`. */
+export function compacted(rowType: RowType, log: RowLog): RowLog {
+  const rows = rowsOfLog(rowType, log)
+  const next = withSnapshot(log, encode(rowType.type, rows))
+  decoded.set(next.last, { type: rowType.type, layout: rowType.layout, rows, age: 0 })
+  return next
+}
+
+/** Lets a log that arrived whole share its unchanged rows with an earlier version, so that live views stay incremental. */
+export function shareRows(rowType: RowType, log: RowLog, earlier: Rows): void {
+  const { type } = rowType
+  const rows = rowsOfLog(rowType, log)
+  const digest = (key: Scalar, row: unknown): number => digestOfRows(type, champSingle(key, row), 0)
+  const owner = {}
+  let state: AnyChamp = earlier.state
+  eachDifference(earlier.state as AnyChamp, rows.state, (key, old, row) => {
+    if (old === undefined || row === undefined || digest(key, old) !== digest(key, row))
+      state = champUpdate(state, key, () => row, owner)
+  })
+  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows: withState(state, rows), age: 0 })
+}

@@ -1,0 +1,218 @@
+/**
+ * The messages of strong data as bytes. Those about maps and sets have no protocol number, so earlier releases skip them.
+ */
+
+import { holdsBytes } from '../../core/codec/json-bytes'
+import type { AskName } from '../../node/node-message'
+import type { MessageCodec } from '../../node/part'
+import { readName, writeName } from '../../node/wire/ask-name'
+import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from '../../node/wire/blobs'
+import type { CasState } from '../../quorum/cas-state'
+import { readKeys } from '../rows/patch'
+import {
+  readBallot,
+  readCasState,
+  readDiff,
+  readEntries,
+  writeBallot,
+  writeCasState,
+  writeDiff,
+  writeEntries,
+} from './codec'
+import type { FieldUse, RowsAnswer, RowsAsk, ShortVote, StrongAnswer, StrongAsk, StrongMessage } from './messages'
+import { namesMax, type RegisterValue } from './register-value'
+
+/** The codec of the part. */
+export const strongCodec: MessageCodec<StrongMessage> = {
+  write: writeStrong,
+  read: (from, _, kind) => readStrong(from, kind as StrongMessage['kind'] | undefined),
+  forEarlier: message => (holdsBytes(stateIn(message)) ? undefined : message),
+}
+
+/** What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all releases read them. */
+function stateIn(message: StrongMessage): unknown {
+  const of = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined
+  const state: CasState<RegisterValue> | undefined = of && 'value' in of ? of.value : undefined
+  return state && [Object.values(state.value ?? {}).filter(field => !(field instanceof Uint8Array)), state.rows]
+}
+
+function writeStrong(to: BlobWriter, message: StrongMessage): void {
+  writeName(to, message.name)
+  if (message.kind === 'ask' || message.kind === 'proxy ask') {
+    to.head.uint(message.epoch)
+    writeText(to, message.key)
+    writeAsk(to, message.ask)
+  } else if (message.kind === 'answer') writeAnswer(to, message.answer)
+  else if (message.kind === 'denied') writeText(to, message.reason)
+  else if ('key' in message) writeAboutRows(to, message as ShortVote | RowsAsk | RowsAnswer)
+}
+
+function readStrong(from: BlobReader, kind: StrongMessage['kind'] | undefined): StrongMessage {
+  const name = readName(from)
+  if (kind === undefined) return readAboutRows(from, name)
+  if (kind === 'refusal' || kind === 'proxy offer' || kind === 'queued') return { to: 'strong', kind, name }
+  if (kind === 'denied') return { to: 'strong', kind, name, reason: readText(from) }
+  if (kind === 'answer') return { to: 'strong', kind, name, answer: readAnswer(from) }
+  return {
+    to: 'strong',
+    kind: kind as 'ask' | 'proxy ask',
+    epoch: from.head.uint(),
+    key: readText(from),
+    name,
+    ask: readAsk(from),
+  }
+}
+
+/** 0: prepare; 1: accept; 2: accept, with the next ballot promised. */
+function writeAsk(to: BlobWriter, ask: StrongAsk): void {
+  to.head.uint(ask.kind === 'prepare' ? 0 : ask.next === undefined ? 1 : 2)
+  writeBallot(to, ask.ballot)
+  if (ask.kind === 'prepare') return
+  writeCasState(to, ask.value)
+  if (ask.next !== undefined) writeBallot(to, ask.next)
+}
+
+function readAsk(from: BlobReader): StrongAsk {
+  const kind = from.head.uint()
+  if (kind > 2) from.head.refuse('0, 1 or 2', kind)
+  const ballot = readBallot(from)
+  if (kind === 0) return { kind: 'prepare', ballot }
+  const value = readCasState(from) ?? from.head.refuse('a state to accept', undefined)
+  return kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) }
+}
+
+const answerKinds = ['promised', 'accepted', 'refused', 'erased'] as const
+
+function writeAnswer(to: BlobWriter, answer: StrongAnswer): void {
+  to.head.uint(answerKinds.indexOf(answer.kind))
+  if (answer.kind === 'promised') {
+    writeBallot(to, answer.accepted)
+    writeCasState(to, answer.value)
+  } else if (answer.kind === 'refused') writeBallot(to, answer.ballot)
+}
+
+function readAnswer(from: BlobReader): StrongAnswer {
+  const number = from.head.uint()
+  const kind = answerKinds[number] ?? from.head.refuse('a kind of answer', number)
+  if (kind === 'refused') return { kind, ballot: readBallot(from) }
+  return kind === 'promised' ? { kind, accepted: readBallot(from), value: readCasState(from) } : { kind }
+}
+
+const rowKinds = ['rows ask', 'rows answer', 'short prepare', 'short promise', 'short accept', 'lacks'] as const
+const verdicts = ['done', 'data', 'lost', 'open', 'failed'] as const
+
+function writeOptional<Value>({ head }: BlobWriter, value: Value | undefined, write: (value: Value) => void): void {
+  head.uint(value === undefined ? 0 : 1)
+  if (value !== undefined) write(value)
+}
+
+function writeAboutRows(to: BlobWriter, message: ShortVote | RowsAsk | RowsAnswer): void {
+  const { head } = to
+  const writeIds = (ids: readonly number[]): void => head.list(ids, id => head.uint(id))
+  head.uint(rowKinds.indexOf(message.kind))
+  writeText(to, message.key)
+  if ('epoch' in message) head.uint(message.epoch)
+  if ('ballot' in message) writeBallot(to, message.ballot)
+  if ('diff' in message) {
+    writeBallot(to, message.base)
+    writeDiff(to, message.diff)
+  }
+  if (message.kind === 'rows ask') writeRowsAsk(to, message)
+  else if (message.kind === 'rows answer') writeRowsAnswer(to, message)
+  else if (message.kind === 'short promise') writeBallot(to, message.accepted)
+  else if (message.kind === 'short accept') writeOptional(to, message.next, next => writeBallot(to, next))
+  else if (message.kind === 'lacks') writeIds(message.ids)
+  else {
+    writeBallot(to, message.holds.accepted)
+    writeIds(message.holds.ids)
+  }
+}
+
+function readAboutRows(from: BlobReader, name: AskName): StrongMessage {
+  const { head } = from
+  const number = head.uint()
+  const kind = rowKinds[number] ?? head.refuse('a kind of message', number, 'upgrade')
+  const about = { to: 'strong', key: readText(from), name } as const
+  const ballot = () => readBallot(from)
+  const state = () => ({ base: ballot(), diff: readDiff(from) })
+  const ids = () => head.list(i => (i < 16 * namesMax ? head.uint() : head.refuse('fewer versions', i, 'limit')))
+  switch (kind) {
+    case 'rows ask':
+      return { ...about, kind, ...readRowsAsk(from) }
+    case 'rows answer':
+      return { ...about, kind, place: head.uint(), version: head.uint(), verdict: readVerdict(from) }
+    case 'short prepare':
+      return { ...about, kind, epoch: head.uint(), ballot: ballot(), holds: { accepted: ballot(), ids: ids() } }
+    case 'short promise':
+      return { ...about, kind, ...state(), accepted: ballot() }
+    case 'short accept':
+      return {
+        ...about,
+        kind,
+        epoch: head.uint(),
+        ballot: ballot(),
+        ...state(),
+        next: readFlag(from) ? ballot() : undefined,
+      }
+    default:
+      return { ...about, kind, ballot: ballot(), ids: ids() }
+  }
+}
+
+function writeRowsAsk(to: BlobWriter, { uses, write }: RowsAsk): void {
+  const { head } = to
+  head.list(uses, ({ name, keys, digest, layout }) => {
+    writeText(to, name)
+    writeOptional(to, keys, all => head.list(all, key => head.value(key)))
+    head.uint(digest)
+    head.uint(layout)
+  })
+  writeOptional(to, write, ({ entries, result, since, turnMs }) => {
+    writeEntries(to, entries)
+    head.value(result)
+    head.uint(since)
+    head.uint(turnMs)
+  })
+}
+
+function readRowsAsk(from: BlobReader): Pick<RowsAsk, 'uses' | 'write'> {
+  const { head } = from
+  const uses = head.list((): FieldUse => {
+    return {
+      name: readText(from),
+      keys: readFlag(from) ? readKeys(from) : undefined,
+      digest: head.uint(),
+      layout: head.uint(),
+    }
+  })
+  if (uses.length > namesMax || new Set(uses.map(({ name }) => name)).size < uses.length)
+    head.refuse(`at most ${namesMax} fields, each once`, uses.length)
+  if (!readFlag(from)) return { uses, write: undefined }
+  return {
+    uses,
+    write: { entries: readEntries(from, true), result: head.value(), since: head.uint(), turnMs: head.uint() },
+  }
+}
+
+function writeRowsAnswer(to: BlobWriter, { place, version, verdict }: RowsAnswer): void {
+  const { head } = to
+  head.uint(place)
+  head.uint(version)
+  head.uint(verdicts.indexOf(verdict.is))
+  if (verdict.is === 'done') head.value(verdict.result)
+  else if (verdict.is !== 'data') writeText(to, verdict.reason)
+  else {
+    writeEntries(to, verdict.entries)
+    head.list(verdict.partial, name => writeText(to, name))
+    head.uint(verdict.canPatch ? 1 : 0)
+  }
+}
+
+function readVerdict(from: BlobReader): RowsAnswer['verdict'] {
+  const { head } = from
+  const number = head.uint()
+  const is = verdicts[number] ?? head.refuse('a kind of answer', number)
+  if (is === 'done') return { is, result: head.value() }
+  if (is !== 'data') return { is, reason: readText(from) }
+  return { is, entries: readEntries(from, true), partial: head.list(() => readText(from)), canPatch: readFlag(from) }
+}

@@ -1,0 +1,207 @@
+/**
+ * Applies the conditional writes of clients to a register, and finds the answer to each.
+ *
+ * A write is data, so a member can repeat it on whichever state its round finds. It conflicts only with changes of the rows that it used.
+ */
+
+import { InvariantError } from '../../core/base/error'
+import { operationIdParts } from '../../core/base/operation-id'
+import { DecodeError } from '../../core/codec/decode-error'
+import { recordOf } from '../../core/codec/value'
+import { applyOnce, type CasRow, type CasState } from '../../quorum/cas-state'
+import { encodeQuickly } from '../../replica/encode'
+import type { TypedField } from '../membership/field-types'
+import { rejectedBy } from '../membership/operations'
+import { decodePatch, fits, someRows } from '../rows/patch'
+import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
+import { hasRows } from '../rows/used-keys'
+import { type Decider, filteredChange, retypingChange } from './change-filter'
+import { conflictIn, decoded, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
+import type { FieldUse, RowsAnswer, RowsWrite } from './messages'
+import {
+  checkSize,
+  datumIn,
+  fieldOfEntry,
+  layoutEntry,
+  namesMax,
+  type RegisterValue,
+  type StrongDatum,
+} from './register-value'
+import { trimRows, writersMax } from './results'
+import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
+import type { RowRequest } from './row-state'
+import type { StrongSettings } from './state'
+import { type Entries, shortened } from './state-diff'
+
+type State = CasState<RegisterValue>
+
+/** A member, and the register that it serves. */
+export interface Served {
+  readonly context: Decider
+  readonly settings: StrongSettings
+  readonly key: string
+}
+
+/** What a state means for a request. */
+export type Verdict =
+  /** The write is in the state, or it changes nothing and need not be recorded. */
+  | { readonly is: 'done'; readonly result: unknown; readonly version: number }
+  | { readonly is: 'applies'; readonly value: RegisterValue | undefined; readonly row: CasRow }
+  | { readonly is: 'outdated' }
+  | { readonly is: 'lost' | 'denied'; readonly reason: string }
+
+const outdated: Verdict = { is: 'outdated' }
+
+/** Returns the last operations of the writers of some requests. */
+export function rowsOfWriters({ rows }: State, requests: readonly RowRequest[]): Map<string, CasRow> {
+  const writers = new Set(
+    requests.flatMap(({ name, write }) => (write ? [operationIdParts(name.operation).replica] : [])),
+  )
+  return new Map(writers.size === 0 ? [] : rows.filter(row => writers.has(row.writer)).map(row => [row.writer, row]))
+}
+
+/** Returns the state after all writes that apply. It copies the recorded operations once, and not for each write. */
+export function applyBatch(served: Served, requests: readonly RowRequest[], found: State): State {
+  const known = rowsOfWriters(found, requests)
+  let state = found
+  for (const request of requests) {
+    const verdict = verdictOn(served, request, state, known)
+    if (verdict.is !== 'applies') continue
+    const { value, row } = verdict
+    known.set(row.writer, row)
+    state = { value, version: row.version, places: row.place, dropped: found.dropped, rows: found.rows }
+  }
+  if (state === found) return found
+  const added = [...known.values()].filter(({ place }) => place > found.places).sort((a, b) => a.place - b.place)
+  const writers = new Set(added.map(({ writer }) => writer))
+  const rows = [...found.rows.filter(({ writer }) => !writers.has(writer)), ...added]
+  const dropped = rows.splice(0, rows.length - writersMax).at(-1)?.place ?? found.dropped
+  return { ...state, dropped, rows: trimRows(rows, state.value) }
+}
+
+/** @param known the last operation of each writer. The rows of `state` are not read. */
+export function verdictOn(
+  served: Served,
+  request: RowRequest,
+  state: State,
+  known: ReadonlyMap<string, CasRow>,
+): Verdict {
+  const { name, write, uses, from } = request
+  if (write === undefined) return outdated
+  const own = known.get(operationIdParts(name.operation).replica)
+  const { value: found, version, places, dropped } = state
+  const once = applyOnce(
+    { value: found, version, places, dropped, rows: own ? [own] : [] },
+    () => ({ value: found, result: write.result }),
+    {
+      id: name.operation,
+      since: write.since,
+      rowsMax: 2,
+    },
+  )
+  if (once.kind === 'lost') return { is: 'lost', reason: once.reason }
+  if (once.isAgain) return { is: 'done', result: once.result, version: once.version }
+  const { context, settings, key } = served
+  let value: RegisterValue | undefined
+  try {
+    if (!uses.every(use => isCurrent(served, use, found ?? {}, name.attempt))) return outdated
+    value = written(served, uses, write, found ?? {})
+  } catch (error) {
+    if (!(error instanceof DecodeError || error instanceof InvariantError)) throw error
+    return {
+      is: 'denied',
+      reason: rejectedBy(
+        context.self,
+        uses.map(use => use.name),
+        error.message,
+      ),
+    }
+  }
+  if (value === undefined) return outdated
+  if (Object.keys(write.entries).length === 0) value = found
+  const wanted = { key, from, found: state, asked: { ...state, value } }
+  const { data, reason } =
+    retypingChange(context, settings, wanted) ?? filteredChange(context, settings.changeFilter, wanted)
+  // A client that may not write may still find that there is nothing to change. That is not recorded.
+  if (reason !== undefined)
+    return data.length > 0 ? { is: 'denied', reason } : { is: 'done', result: write.result, version }
+  const row = once.state.rows.at(-1) as CasRow
+  return { is: 'applies', value, row: value === found ? row : { ...row, version: version + 1 } }
+}
+
+/** Returns the member's own field if it can handle single rows for a client, since both have one layout. */
+function sharedField(
+  { context, settings, key }: Served,
+  { name, layout }: FieldUse,
+  data: RegisterValue,
+): TypedField | undefined {
+  const field = settings.fields.find(each => each.key === key && each.name === name)
+  const isShared = field !== undefined && hasRows(field.type) && layout === layoutHash(field.type)
+  return isShared && conflictIn([field], data, versionsKnownTo(context)) === undefined ? field : undefined
+}
+
+function isCurrent(served: Served, use: FieldUse, data: RegisterValue, salt: number): boolean {
+  const field = sharedField(served, use, data)
+  if (field === undefined && (use.layout !== 0 || use.keys !== undefined)) return false
+  if (field === undefined || use.keys === undefined) return use.digest === digestOfWhole(datumIn(data, use.name))
+  return use.digest === digestOfKeys(field, decoded(field, data, versionsKnownTo(served.context)), use.keys, salt)
+}
+
+/** Returns the data with a client's entries; undefined if a patch was made on rows from elsewhere. Throws for invalid entries. */
+function written(
+  served: Served,
+  uses: readonly FieldUse[],
+  { entries }: RowsWrite,
+  data: RegisterValue,
+): RegisterValue | undefined {
+  const versions = versionsKnownTo(served.context)
+  let next = data
+  for (const [name, entry] of Object.entries(entries)) {
+    const use = uses.find(each => each.name === fieldOfEntry(name))
+    const field = use && sharedField(served, use, data)
+    const [patch, ...more] = entry instanceof LogTail ? entry.patches : []
+    const isPatch = field !== undefined && patch !== undefined && more.length === 0 && name === field.name
+    if (use === undefined || !(isPatch || (use.keys === undefined && !(entry instanceof LogTail))))
+      throw new InvariantError('value', 'The change writes data that it has not read.')
+    if (isPatch) {
+      if (!fits(decodePatch(rowTypeOf(field, {}, versions), patch), decoded(field, next, versions), use.keys))
+        return undefined
+      next = withPatch(field, next, patch, versions)
+    } else if (name === use.name) {
+      const layout = entries[layoutEntry(name)]
+      const datum = entry instanceof RowLog ? withOwnIds(entry) : (entry as StrongDatum)
+      next = withEntry(next, name, datum, typeof layout === 'string' ? layout : undefined)
+    }
+  }
+  if (Object.keys(next).length > namesMax)
+    throw new InvariantError('value', `A group can have at most ${namesMax} fields.`)
+  checkSize(data, next)
+  return next
+}
+
+/** Returns what a client has asked for: single rows, the patches after its version, or whole fields. */
+export function dataFor(served: Served, uses: readonly FieldUse[], data: RegisterValue = {}): RowsAnswer['verdict'] {
+  const entries = new Map<string, Entries[string]>()
+  const partial: string[] = []
+  let canPatch = true
+  for (const use of uses) {
+    const { name, keys, digest } = use
+    const field = sharedField(served, use, data)
+    const datum = datumIn(data, name)
+    canPatch &&= field !== undefined || use.layout === 0
+    if (field !== undefined && keys !== undefined) {
+      const rows = decoded(field, data, versionsKnownTo(served.context))
+      entries.set(name, encodeQuickly(field.type, someRows(rows, keys))).set(layoutEntry(name), layoutText(field.type))
+      partial.push(name)
+    } else if (datum !== undefined) {
+      const isKnown = keys === undefined && datum instanceof Uint8Array && digest === digestOfWhole(datum)
+      const entry = isKnown
+        ? new LogTail(digest, [])
+        : shortened(datum, keys === undefined && digest > 0 ? [digest] : [])
+      const layout = datumIn(data, layoutEntry(name))
+      entries.set(name, entry)
+      if (layout !== undefined && !(entry instanceof LogTail)) entries.set(layoutEntry(name), layout)
+    }
+  }
+  return { is: 'data', entries: recordOf([...entries.keys()], [...entries.values()]) as Entries, partial, canPatch }
+}

@@ -1,0 +1,410 @@
+/**
+ * A client's operations on registers with maps or sets: it asks one member at a time, until that confirms a read or a write.
+ *
+ * The operations of one register run in order. A write is `failed` only if each copy of it was answered. Members of release 0.1 do not
+ * know these messages, so their clients take turns with whole values (`proposer.ts`).
+ */
+
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { cancelTimer, reply, send, setTimer, votingWith } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { NodeReply, RequestEvent } from '../../node/node-event'
+import { admissionProblem, newAttempt } from '../membership/operations'
+import { answerWaitMs, giveUpAtMs, isReached, recordAnswer, recordAsk } from '../membership/round-trips'
+import { versionsKnownTo } from './field-data'
+import type { RowsAnswer, RowsAsk, StrongMessage, StrongRequest } from './messages'
+import { requestStrong } from './proposer'
+import { bytesOfAll, checkData, datumIn, entriesOf, type RegisterValue } from './register-value'
+import { type Assumed, attemptOnRows, attemptOnWhole, wholeUses } from './row-attempt'
+import { answeredFields, noCopy, replacing, shortCopy } from './row-copy'
+import type { RowCall, RowCopy, RowsOperation } from './row-state'
+import { isEarlierRelease } from './short-votes'
+import { type StrongContext, type StrongSettings, setRows } from './state'
+
+/** A register forgets its oldest writers, so a retry needs a recent place to be sure that the operation was not applied. */
+const placeMs = 10_000
+/** A recipe that finds one more key with each answer gets the whole map after this many, or sooner on a slow link. */
+const fetchesMax = 16
+const slowFetches = { count: 3, ms: 3000 }
+/** The operation ends after this many conflicts, unless its caller has a deadline. Turns do not hold back the members' own changes. */
+const answersMax = 100
+/** A connected member says twice a second that it is busy. */
+const busyMs = 1000
+const recentBytesMax = 16 * 1024
+
+const callsOf = ({ strong }: StrongContext): readonly RowCall[] => strong.rows.calls
+const copyOf = ({ strong }: StrongContext, key: string): RowCopy => strong.rows.copies.get(key) ?? noCopy
+const timerOf = ({ attempt }: RowCall) => ['strong', 'call', attempt] as const
+
+function setCopy(context: StrongContext, key: string, parts: Partial<RowCopy>): void {
+  setRows(context, { copies: context.strong.rows.copies.with(key, { ...copyOf(context, key), ...parts }) })
+}
+
+function update(context: StrongContext, call: RowCall, parts: Partial<RowCall>): RowCall {
+  const next = { ...call, ...parts }
+  setRows(context, { calls: callsOf(context).map(each => (each.attempt === call.attempt ? next : each)) })
+  return next
+}
+
+/** Returns true if this node has to send whole values: it votes itself, or a member is of an earlier release. */
+function needsProposer(context: StrongContext): boolean {
+  const voters = votersOf(context.members)
+  return context.isRemoved || voters.includes(context.self) || voters.some(name => isEarlierRelease(context, name))
+}
+
+/** Starts a request of this client, or queues it. Returns false if it is for `proposer.ts`. */
+export function requestsRows(
+  context: StrongContext,
+  settings: StrongSettings,
+  event: RequestEvent<StrongRequest>,
+): boolean {
+  const { operation: id, request, isRetry = false } = event
+  if (request.kind === 'members' || request.rows === undefined) return false
+  const calls = callsOf(context)
+  const same = calls.find(call => call.id === id)
+  if (same !== undefined) {
+    // Between the two requests, the caller may have asked another store.
+    if (isRetry) update(context, same, { open: same.open + 1, since: 0 })
+    return true
+  }
+  const { running, waiting } = context.strong
+  const isQueued = calls.some(call => call.request.key === request.key)
+  if (!isQueued && (needsProposer(context) || [...running, ...waiting].some(({ key }) => key === request.key)))
+    return false
+  const { runs } = context.voting
+  const nowMs = context.moment.monotonicMs
+  const open = isRetry && request.kind === 'update' ? 1 : 0
+  const call: RowCall = {
+    ...{ id, request: request as RowsOperation, attempt: newAttempt(context, runs), startMs: nowMs, ask: undefined },
+    ...{
+      whole: {},
+      partial: undefined,
+      made: {},
+      scope: 'rows',
+      answers: 0,
+      fetches: 0,
+      open,
+      since: open > 0 ? 0 : undefined,
+    },
+    ...{ to: undefined, refusedBy: [], reason: undefined, heardMs: nowMs, misses: 0 },
+  }
+  const problem = admissionProblem(context, calls.length, settings.operationsMax)
+  if (problem !== undefined) {
+    reply(context, id, failureOf(call, problem))
+    return true
+  }
+  context.voting = votingWith(context.voting, { runs: runs + 1 })
+  setRows(context, { calls: [...calls, call] })
+  if (!isQueued) begin(context, settings, call)
+  return true
+}
+
+const failureOf = ({ id, open }: RowCall, reason: string): Outcome<never> =>
+  open > 0 ? unknown(id, reason) : failed(reason)
+
+function begin(context: StrongContext, settings: StrongSettings, call: RowCall): void {
+  const { key, rows } = call.request
+  const { whole, recent, place, heardMs } = copyOf(context, key)
+  const nowMs = context.moment.monotonicMs
+  const isWanted = (name: string): boolean => rows.fields.some(field => field.name === name)
+  const [copy, known, partial] = [whole, rows.known ?? {}, recent].map(data =>
+    entriesOf(data, isWanted),
+  ) as RegisterValue[]
+  const has = (data: RegisterValue | undefined): data is RegisterValue => Object.keys(data ?? {}).length > 0
+  const since = call.since ?? (nowMs - heardMs < placeMs ? place : undefined)
+  const assumed = { whole: has(copy) ? copy : (known ?? {}), partial: !has(copy) && has(partial) ? partial : undefined }
+  askNext(context, settings, { ...call, ...assumed, since, startMs: nowMs, heardMs: nowMs })
+}
+
+/** Runs the recipe on what the call has now, and sends the result. */
+function askNext(context: StrongContext, settings: StrongSettings, call: RowCall): void {
+  const { id: operation, attempt, request, whole, partial, since, answers } = call
+  const { key, rows } = request
+  const nowMs = context.moment.monotonicMs
+  const name = { operation, attempt, call: (call.ask?.name.call ?? 0) + 1 }
+  const assumed: Assumed = {
+    fields: rows.fields,
+    whole,
+    partial,
+    scope: call.scope,
+    salt: attempt,
+    versions: versionsKnownTo(context),
+  }
+  const onRows = request.kind === 'update' && call.scope === 'rows' ? attemptOnRows(request.change, assumed) : undefined
+  const fetched = new Set(call.ask?.uses[0]?.keys)
+  const fetches = call.fetches + (answers > 0 && onRows?.uses[0]?.keys?.some(each => !fetched.has(each)) ? 1 : 0)
+  const isSlow = fetches >= fetchesMax || (fetches >= slowFetches.count && nowMs - call.startMs >= slowFetches.ms)
+  const scope =
+    request.kind === 'read' ? 'plain' : call.scope === 'rows' && (onRows === undefined || isSlow) ? 'whole' : call.scope
+  // A run on whole fields that were never fetched would only waste a write.
+  const isFetched =
+    answers > 0 ? partial === undefined : rows.fields.every(field => datumIn(whole, field.name) !== undefined)
+  const run =
+    scope === 'rows'
+      ? onRows
+      : request.kind === 'update' && isFetched
+        ? attemptOnWhole(request.change, { ...assumed, scope })
+        : undefined
+  const turnMs = answers === 0 ? 0 : answerWaitMs(context, call.to === undefined ? [] : [call.to])
+  const write =
+    run && since !== undefined
+      ? { entries: run.entries, result: checkData({ result: run.result ?? null }).result, since, turnMs }
+      : undefined
+  const ask: RowsAsk = {
+    to: 'strong',
+    kind: 'rows ask',
+    key,
+    name,
+    uses: run?.uses ?? wholeUses({ ...assumed, scope }),
+    write,
+  }
+  const next = { ...call, ask, scope, fetches, made: run?.data ?? {}, refusedBy: [], misses: 0 } as const
+  sendAsk(context, settings, update(context, next, {}), call.to)
+}
+
+/** Returns the members that can be asked now. All clients prefer the same one, so that members do not compete. */
+function reachable(context: StrongContext, { isReliable }: StrongSettings): readonly string[] {
+  const voters = votersOf(context.members)
+  return isReliable ? voters.filter(name => isReached(context, name)) : voters
+}
+
+function sendAsk(context: StrongContext, settings: StrongSettings, call: RowCall, wanted: string | undefined): void {
+  if (needsProposer(context)) {
+    handOver(context, settings, call.request.key)
+    return
+  }
+  const members = reachable(context, settings)
+  const to = wanted !== undefined && members.includes(wanted) ? wanted : members[0]
+  const ask = call.ask as RowsAsk
+  const open = call.open + (to !== undefined && ask.write !== undefined ? 1 : 0)
+  if (to !== undefined) {
+    recordAsk(context, to, ask.name)
+    send<StrongMessage>(context, to, ask)
+  }
+  wait(context, settings, update(context, call, { to, open }))
+}
+
+function wait(context: StrongContext, { isReliable }: StrongSettings, call: RowCall): void {
+  const { to, misses } = call
+  setTimer(
+    context,
+    timerOf(call),
+    answerWaitMs(context, to === undefined ? [] : [to], misses) + (isReliable && to ? busyMs : 0),
+  )
+}
+
+/** Passes the operations of a register to the proposer, in their order. */
+function handOver(context: StrongContext, settings: StrongSettings, key: string): void {
+  const calls = callsOf(context)
+  setRows(context, { calls: calls.filter(call => call.request.key !== key) })
+  for (const call of calls.filter(each => each.request.key === key)) {
+    cancelTimer(context, timerOf(call))
+    requestStrong(context, settings, {
+      kind: 'request',
+      operation: call.id,
+      request: call.request,
+      isRetry: call.open > 0,
+      ...context.moment,
+    })
+  }
+}
+
+/** Ends an operation without a reply, and starts the next one of its register. */
+function remove(context: StrongContext, settings: StrongSettings, call: RowCall): void {
+  const calls = callsOf(context).filter(each => each.attempt !== call.attempt)
+  setRows(context, { calls })
+  cancelTimer(context, timerOf(call))
+  const next = calls.find(each => each.request.key === call.request.key)
+  if (next !== undefined && next.ask === undefined) begin(context, settings, next)
+}
+
+function finish(context: StrongContext, settings: StrongSettings, call: RowCall, outcome: Outcome<NodeReply>): void {
+  reply(context, call.id, outcome)
+  remove(context, settings, call)
+}
+
+/** Ends an operation that nobody waits for any more; undefined if it is not one of these. */
+export function cancelCall(
+  context: StrongContext,
+  settings: StrongSettings,
+  id: OperationId,
+): Outcome<NodeReply> | undefined {
+  const call = callsOf(context).find(each => each.id === id)
+  if (call === undefined) return undefined
+  const outcome = cancelled(context, call)
+  remove(context, settings, call)
+  return outcome
+}
+
+/** Handles a member's message about an operation of this client. Returns false for any other message. */
+export function receivesForCall(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): boolean {
+  const { attempt, call: number } = message.name
+  const known = callsOf(context).find(each => each.attempt === attempt)
+  if (known === undefined && message.kind !== 'rows answer') return false
+  const isMember = votersOf(context.members).includes(from)
+  if (message.kind !== 'queued') recordAnswer(context, from, message.name)
+  if (known?.ask?.name.call !== number || !isMember) {
+    if (message.kind === 'rows answer' && isMember) keepLateAnswer(context, settings, message)
+    return true
+  }
+  const call = { ...known, heardMs: context.moment.monotonicMs, misses: 0 }
+  // The member has made sure that this copy of the write will never be applied.
+  const answered = { ...call, open: known.ask.write === undefined ? call.open : Math.max(0, call.open - 1) }
+  if (message.kind === 'queued' && from === call.to) wait(context, settings, update(context, call, {}))
+  else if (message.kind === 'denied') finish(context, settings, call, failureOf(answered, message.reason))
+  else if (message.kind === 'refusal')
+    refused(context, settings, { ...answered, heardMs: known.heardMs }, from, undefined)
+  else if (message.kind === 'rows answer') {
+    const { verdict } = message
+    if (verdict.is === 'failed' || verdict.is === 'open')
+      refused(
+        context,
+        settings,
+        { ...(verdict.is === 'open' ? call : answered), heardMs: known.heardMs },
+        from,
+        verdict.reason,
+      )
+    else receiveAnswer(context, settings, answered, from, message)
+  }
+  return true
+}
+
+/** A member cannot serve the call. Without a reason, it does not have the register. */
+function refused(
+  context: StrongContext,
+  settings: StrongSettings,
+  before: RowCall,
+  from: string,
+  reason: string | undefined,
+): void {
+  const refusedBy = [...before.refusedBy, from]
+  const call = update(context, before, { refusedBy, reason: reason ?? before.reason })
+  if (from !== call.to) return
+  const other = reachable(context, settings).find(name => !refusedBy.includes(name))
+  const { otherwise, deadlineAtMs } = call.request
+  if (other !== undefined) sendAsk(context, settings, call, other)
+  else if (otherwise === 'queue' || (call.reason !== undefined && deadlineAtMs !== undefined))
+    wait(context, settings, update(context, call, { to: undefined, refusedBy: [], misses: 4 }))
+  else
+    finish(
+      context,
+      settings,
+      call,
+      failureOf(call, call.reason ?? 'No member has this field. Too few replicas can be reached.'),
+    )
+}
+
+function receiveAnswer(
+  context: StrongContext,
+  settings: StrongSettings,
+  call: RowCall,
+  from: string,
+  answer: RowsAnswer,
+): void {
+  const { key, place, version, verdict } = answer
+  const { request } = call
+  const { fields } = request.rows
+  const by = { got: 1, by: [from], refused: [] }
+  setCopy(context, key, { place, heardMs: call.heardMs })
+  if (verdict.is === 'done') {
+    const isSmall = bytesOfAll(call.made) <= recentBytesMax
+    if (call.scope === 'rows')
+      setCopy(context, key, { recent: replacing(copyOf(context, key).recent, fields, isSmall ? call.made : {}) })
+    finish(context, settings, call, ok({ kind: 'updated', result: verdict.result, version }, by))
+    return
+  }
+  if (verdict.is !== 'data') {
+    finish(context, settings, call, unknown(call.id, verdict.reason))
+    return
+  }
+  const versions = versionsKnownTo(context)
+  const isPartial = verdict.partial.length > 0
+  const data = answeredFields(fields, isPartial ? {} : call.whole, verdict.entries, versions)
+  const whole = isPartial ? call.whole : (data ?? {})
+  if (!isPartial)
+    setCopy(context, key, { whole: replacing(copyOf(context, key).whole, fields, shortCopy(fields, whole, versions)) })
+  if (request.kind === 'read' && data !== undefined) {
+    const kept = copyOf(context, key).whole
+    const shown = fields.every(({ name }) => datumIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
+    finish(context, settings, call, ok({ kind: 'data', data: shown, version }, by))
+  } else if (call.answers >= answersMax && request.deadlineAtMs === undefined && request.otherwise !== 'queue')
+    finish(
+      context,
+      settings,
+      call,
+      failureOf(call, `Other changes came first ${answersMax} times. Use fewer keys, or set a deadline.`),
+    )
+  else
+    askNext(context, settings, {
+      ...call,
+      ...{ whole, partial: isPartial ? data : undefined, answers: call.answers + 1, to: from },
+      scope: verdict.canPatch ? call.scope : 'plain',
+      since: call.open === 0 ? place : call.since,
+    })
+}
+
+/** A large map may arrive after its read has timed out. It is kept, so that the next read is short. */
+function keepLateAnswer(context: StrongContext, { fields }: StrongSettings, { key, verdict }: RowsAnswer): void {
+  if (verdict.is !== 'data' || verdict.partial.length > 0) return
+  const { whole } = copyOf(context, key)
+  const sent = fields.filter(({ name }) => Object.hasOwn(verdict.entries, name))
+  const data = answeredFields(sent, whole, verdict.entries, versionsKnownTo(context))
+  const isNew = sent.every(({ name }) => datumIn(whole, name) === undefined)
+  if (data !== undefined && isNew) setCopy(context, key, { whole: replacing(whole, sent, data) })
+}
+
+/** A member has been silent, or a pause is over. */
+export function callTimer(context: StrongContext, settings: StrongSettings, attempt: number): void {
+  const before = callsOf(context).find(each => each.attempt === attempt)
+  if (before?.ask === undefined) return
+  const call = update(context, before, { misses: before.misses + 1 })
+  const { request, to } = call
+  const voters = votersOf(context.members)
+  if (
+    request.otherwise !== 'queue' &&
+    context.moment.monotonicMs >= giveUpAtMs(context, voters, 1, call.heardMs, request)
+  ) {
+    finish(context, settings, call, cancelled(context, call))
+    return
+  }
+  const members = reachable(context, settings)
+  const next = members[(members.indexOf(to as string) + 1) % members.length]
+  // A connection loses nothing, so a second copy would only add to the wait.
+  if (settings.isReliable && to !== undefined && next === to) wait(context, settings, call)
+  else sendAsk(context, settings, call, next)
+}
+
+function cancelled(context: StrongContext, call: RowCall): Outcome<never> {
+  const { to, ask } = call
+  // That ends its turn.
+  if (to !== undefined && ask?.write)
+    send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name: ask.name })
+  return failureOf(call, call.reason ?? 'No member answered in time.')
+}
+
+/** A connection has opened or closed, or the members have changed. Operations without a member ask one soon. */
+export function findMembers(context: StrongContext, peer?: string): void {
+  const voters = votersOf(context.members)
+  for (const call of callsOf(context)) {
+    const { to, ask } = call
+    if (ask === undefined || (to !== undefined && to !== peer && voters.includes(to) && !needsProposer(context)))
+      continue
+    const heardMs =
+      peer !== undefined && voters.includes(peer) && isReached(context, peer)
+        ? context.moment.monotonicMs
+        : call.heardMs
+    // Not in this step: a new connection takes messages only after it.
+    setTimer(context, timerOf(update(context, call, { to: undefined, misses: 0, heardMs })), 0)
+  }
+}
+
+/** Forgets all data, because this client may no longer read some of it. */
+export function dropCopies(context: StrongContext): void {
+  for (const key of context.strong.rows.copies.keys()) setCopy(context, key, { whole: {}, recent: {} })
+}

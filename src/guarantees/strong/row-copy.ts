@@ -1,0 +1,82 @@
+/**
+ * What a client remembers of a register with maps or sets. It only saves transfers: no answer is ever given from it alone.
+ */
+
+import { DecodeError } from '../../core/codec/decode-error'
+import type { TypedField } from '../membership/field-types'
+import { shareRows } from '../rows/patch'
+import { LogTail, logOf } from '../rows/row-log'
+import { hasRows } from '../rows/used-keys'
+import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry, withShortLogs } from './field-data'
+import {
+  datumIn,
+  entriesOf,
+  isBytesOrLog,
+  isSameDatum,
+  layoutEntry,
+  type RegisterValue,
+  type StrongDatum,
+} from './register-value'
+import type { RowCopy } from './row-state'
+import { completed, type Entries } from './state-diff'
+
+export const noCopy: RowCopy = { whole: {}, recent: {}, place: 0, heardMs: Number.NEGATIVE_INFINITY }
+
+/** Returns the data with other entries for some fields. */
+export function replacing(data: RegisterValue, fields: readonly TypedField[], entries: RegisterValue): RegisterValue {
+  const isReplaced = (name: string): boolean => fields.some(field => field.name === name)
+  return { ...entriesOf(data, name => !isReplaced(name)), ...entriesOf(entries, isReplaced) }
+}
+
+/**
+ * Returns these fields as a member's answer has them. Returns undefined if it extends a version that is no longer here.
+ *
+ * @param asked the fields at the time of the ask.
+ */
+export function answeredFields(
+  fields: readonly TypedField[],
+  asked: RegisterValue,
+  entries: Entries,
+  versions: OtherVersions | undefined,
+): RegisterValue | undefined {
+  let data: RegisterValue = {}
+  for (const field of fields) {
+    const { name } = field
+    const [entry, own] = [Object.hasOwn(entries, name) ? entries[name] : undefined, datumIn(asked, name)]
+    if (entry === undefined) continue
+    const datum = completed(entry, own)
+    if (datum === undefined) return undefined
+    const layout = (entry instanceof LogTail ? asked : entries)[layoutEntry(name)] as StrongDatum | undefined
+    // An unchanged field keeps its identity.
+    const isSame = isSameDatum(own, datum)
+    data = withEntry(data, name, isSame ? (own as StrongDatum) : datum, layout)
+    if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
+  }
+  return data
+}
+
+/** Compacts the logs of a copy. One that this client cannot compact is forgotten, so that the next read fetches a new snapshot. */
+export function shortCopy(
+  fields: readonly TypedField[],
+  data: RegisterValue,
+  versions: OtherVersions | undefined,
+): RegisterValue {
+  return withShortLogs(fields, data, versions) ?? {}
+}
+
+/** A field that arrives whole keeps the identity of its unchanged rows. */
+function keepRows(
+  field: TypedField,
+  before: RegisterValue,
+  after: RegisterValue,
+  versions: OtherVersions | undefined,
+): void {
+  const datum = datumIn(after, field.name)
+  if (!hasRows(field.type) || !isBytesOrLog(datum)) return
+  try {
+    shareRows(rowTypeOf(field, after, versions), logOf(datum), decoded(field, before, versions))
+  } catch (error) {
+    // The caller reports that when it reads the field.
+    if (!(isTypeConflict(error) || error instanceof DecodeError)) throw error
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * A member's queue of clients that use maps and sets. All requests that arrive during a round share the next one.
+ *
+ * Clients do not wait for each other unless they compete for a row. A client that has lost twice gets a turn: others then leave its
+ * rows alone until it has written. So a slow client is not starved, and many clients on one row do not all retry.
+ */
+
+import { note, send, setTimer } from '../../node/effects'
+import { isHidden } from '../../node/field-set'
+import { votersOf } from '../../node/members'
+import { hiddenFor } from '../../node/replicated/partial-state'
+import { majorityOf } from '../../quorum/counts'
+import { deny, ownId } from '../membership/operations'
+import { isReached } from '../membership/round-trips'
+import { isReadOnly } from './change-filter'
+import type { FieldUse, RowsAnswer, RowsAsk, StrongMessage } from './messages'
+import { enqueue } from './proposer'
+import { fieldOfEntry } from './register-value'
+import { applyBatch, dataFor, rowsOfWriters, verdictOn } from './row-batch'
+import type { RowQueue, RowRequest, Turn } from './row-state'
+import { type BatchWork, type Ended, type StrongContext, type StrongSettings, setRows } from './state'
+
+const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false }
+
+/** A round applies at most this many writes, so that one step stays short. */
+const writesMax = 128
+const turnMsMax = 10_000
+/** How often turns are checked, and waiting clients are told that their answer will come. */
+const lookMs = 500
+
+const queueOf = ({ strong }: StrongContext, key: string): RowQueue => strong.rows.queues.get(key) ?? emptyQueue
+
+function setQueue(context: StrongContext, key: string, parts: Partial<RowQueue>): void {
+  const { waiting, batch, turns, isTimed } = queueOf(context, key)
+  const queue = Object.assign({ waiting, batch, turns, isTimed }, parts)
+  setRows(context, { queues: context.strong.rows.queues.with(key, queue) })
+}
+
+/** Denies a request and returns true if it names a field that its client may not read. */
+function deniesHidden(context: StrongContext, { from, uses, name }: RowRequest): boolean {
+  const hidden = hiddenFor(context, from)
+  const use = hidden.length === 0 ? undefined : uses.find(each => isHidden(hidden, fieldOfEntry(each.name)))
+  if (use !== undefined) deny(context, from, 'strong', name, `This store may not read ${use.name.slice(0, 256)}.`)
+  return use !== undefined
+}
+
+export function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void {
+  const { key, name, uses } = ask
+  const { waiting, batch } = queueOf(context, key)
+  const isServed = settings.keys.includes(key) && votersOf(context.members).includes(context.self)
+  if (!isServed || context.isRemoved || uses.some(use => use.name !== fieldOfEntry(use.name))) {
+    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
+    return
+  }
+  const request: RowRequest = {
+    to: 'strong',
+    kind: 'rows ask',
+    key,
+    name,
+    uses,
+    write: ask.write,
+    from,
+    sinceMs: context.moment.monotonicMs,
+  }
+  const isCopy = (each: RowRequest): boolean =>
+    each.from === from && each.name.attempt === name.attempt && each.name.call >= name.call
+  if (waiting.some(isCopy) || batch.some(isCopy) || deniesHidden(context, request)) return
+  // A client runs one operation per register at a time, so it has given up its other request.
+  setQueue(context, key, { waiting: [...waiting.filter(each => each.from !== from), request] })
+  startBatch(context, settings, key)
+}
+
+function overlap(a: readonly FieldUse[], b: readonly FieldUse[]): boolean {
+  return a.some(({ name, keys }) => {
+    const other = b.find(each => each.name === name)
+    if (other?.keys === undefined || keys === undefined) return other !== undefined
+    const taken = new Set(other.keys)
+    return keys.some(key => taken.has(key))
+  })
+}
+
+const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean =>
+  write !== undefined && turns.some(turn => overlap(uses, turn.uses))
+
+/** Starts a round for the waiting requests, unless one is under way. */
+function startBatch(context: StrongContext, settings: StrongSettings, key: string): void {
+  const queue = queueOf(context, key)
+  if (queue.waiting.length === 0) return
+  lookLater(context, key)
+  if (queue.batch.length > 0) return
+  const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
+  const first = queue.waiting.filter(hasTurn)
+  const turns = queue.turns.filter(
+    ({ from, untilMs }) => untilMs > context.moment.monotonicMs && !first.some(each => each.from === from),
+  )
+  const batch = [...first]
+  const waiting: RowRequest[] = []
+  let writes = first.length
+  for (const request of queue.waiting) {
+    if (first.includes(request)) continue
+    if (mustWait(request, turns) || (request.write !== undefined && ++writes > writesMax)) waiting.push(request)
+    else batch.push(request)
+  }
+  setQueue(context, key, { waiting, batch, turns })
+  if (batch.length === 0) return
+  // The round may go on in later steps.
+  const { self, members, schema } = context
+  const served = { context: { self, members, schema }, settings, key }
+  const work: BatchWork = { kind: 'batch', prepared: found => applyBatch(served, batch, found), epoch: members.epoch }
+  enqueue(context, { id: ownId(context), key, work, isRetry: false })
+}
+
+function answer(
+  context: StrongContext,
+  request: RowRequest,
+  place: number,
+  version: number,
+  verdict: RowsAnswer['verdict'],
+): void {
+  const { from, key, name } = request
+  send<StrongMessage>(context, from, { to: 'strong', kind: 'rows answer', key, name, place, version, verdict })
+}
+
+/** Answers the requests of a round from the state that was agreed on. */
+export function batchEnded(context: StrongContext, settings: StrongSettings, { run, outcome }: Ended): void {
+  const { key, work } = run
+  const { batch, waiting } = queueOf(context, key)
+  const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
+  if (agreed === undefined) {
+    const reason = outcome.kind === 'ok' ? '' : outcome.reason
+    const isSent = run.state.isSent || (work.kind === 'batch' && work.epoch !== run.epoch)
+    for (const request of batch) answer(context, request, 0, 0, { is: isSent ? 'open' : 'failed', reason })
+    for (const request of waiting) answer(context, request, 0, 0, { is: 'failed', reason })
+    setQueue(context, key, { waiting: [], batch: [], turns: [] })
+    return
+  }
+  const served = { context, settings, key }
+  const known = rowsOfWriters(agreed, batch)
+  const again: RowRequest[] = []
+  let { turns } = queueOf(context, key)
+  for (const request of batch) {
+    const { from, name, uses, write } = request
+    if (deniesHidden(context, request)) continue
+    const verdict = verdictOn(served, request, agreed, known)
+    const turnMs = Math.min(turnMsMax, write?.turnMs ?? 0)
+    const wantsTurn =
+      verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, agreed.value)
+    // A later write of this round may have made it apply.
+    if (verdict.is === 'applies' || (wantsTurn && mustWait(request, turns))) again.push(request)
+    else if (verdict.is === 'denied') {
+      note(context, 'strong change rejected')
+      deny(context, from, 'strong', name, verdict.reason)
+    } else if (verdict.is === 'done')
+      answer(context, request, agreed.places, verdict.version, { is: 'done', result: verdict.result })
+    else if (verdict.is === 'lost')
+      answer(context, request, agreed.places, agreed.version, { is: 'lost', reason: verdict.reason })
+    else {
+      if (wantsTurn)
+        turns = [...turns, { from, attempt: name.attempt, uses, untilMs: context.moment.monotonicMs + turnMs }]
+      answer(context, request, agreed.places, agreed.version, dataFor(served, uses, agreed.value))
+    }
+  }
+  const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)
+  setQueue(context, key, { waiting: [...again.filter(isWanted), ...waiting], batch: [], turns })
+  startBatch(context, settings, key)
+}
+
+function lookLater(context: StrongContext, key: string): void {
+  if (queueOf(context, key).isTimed) return
+  setQueue(context, key, { isTimed: true })
+  setTimer(context, ['strong', 'rows', key], lookMs)
+}
+
+/** Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a majority. */
+export function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
+  setQueue(context, key, { isTimed: false })
+  startBatch(context, settings, key)
+  const { waiting, batch } = queueOf(context, key)
+  if (batch.length > 0) lookLater(context, key)
+  const voters = votersOf(context.members)
+  const isStuck = context.strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
+  if (
+    isStuck ||
+    (settings.isReliable && voters.filter(name => isReached(context, name)).length < majorityOf(voters.length))
+  )
+    return
+  for (const { from, name, sinceMs } of [...waiting, ...batch])
+    if (context.moment.monotonicMs - sinceMs >= lookMs / 2)
+      send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
+}
+
+/** Forgets the waiting requests and turns of a client that has left. With `attempt`, it has only given up that operation. */
+export function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
+  for (const [key, { waiting, turns }] of context.strong.rows.queues) {
+    const stays = ({ from, name }: RowRequest): boolean => from !== peer || (attempt ?? name.attempt) !== name.attempt
+    const endsTurn = (turn: Turn): boolean => turn.from === peer && (attempt ?? turn.attempt) === turn.attempt
+    if (waiting.every(stays) && !turns.some(endsTurn)) continue
+    setQueue(context, key, { waiting: waiting.filter(stays), turns: turns.filter(turn => !endsTurn(turn)) })
+    startBatch(context, settings, key)
+  }
+}

@@ -1,0 +1,225 @@
+/**
+ * Shortens the messages between members whose register holds a log, and completes them on arrival. CASPaxos sees whole states only.
+ *
+ * An accept names the ballot whose state it extends. A member with another state answers `lacks`, and receives what follows the
+ * versions of its logs. Peers of earlier releases receive whole states without logs.
+ */
+
+import { sameBytes } from '../../core/codec/byte-values'
+import { note, send } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { NodeEffect } from '../../node/node-event'
+import type { NodeState } from '../../node/node-state'
+import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/ballot'
+import { type CasState, emptyCasState } from '../../quorum/cas-state'
+import { isOfOtherEpoch } from '../membership/operations'
+import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
+import { encodedField, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
+import type { Holdings, StrongAnswer, StrongMessage } from './messages'
+import { datumIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
+import { type StrongAcceptor, type StrongContext, type StrongSettings, setRows, type WithStrong } from './state'
+import { diffOf, idsIn, withDiffs } from './state-diff'
+
+type State = CasState<RegisterValue>
+type Of<Kind extends StrongMessage['kind']> = Extract<StrongMessage, { readonly kind: Kind }>
+
+/** Returns true for a peer of release 0.1, which knows no logs. */
+export const isEarlierRelease = ({ outbox }: Pick<NodeState, 'outbox'>, peer: string): boolean =>
+  outbox.contacts.get(peer)?.event.hasOutbox === false
+
+/** Returns the state that a message carries whole. */
+function stateIn(message: StrongMessage): State | undefined {
+  if (message.kind === 'answer') return message.answer.kind === 'promised' ? message.answer.value : undefined
+  const isAsk = message.kind === 'ask' || message.kind === 'proxy ask'
+  return isAsk && message.ask.kind === 'accept' ? message.ask.value : undefined
+}
+
+function withValue(message: StrongMessage, value: RegisterValue): StrongMessage {
+  const state = stateIn(message) as State
+  if (value === state.value) return message
+  const part = message.kind === 'answer' ? 'answer' : 'ask'
+  const whole = (message as Of<'answer'> & Of<'ask'>)[part] as object
+  return { ...message, [part]: { ...whole, value: { ...state, value } } }
+}
+
+/** Returns a promise for a proposer that has said what it holds. */
+export function shortPromise(
+  { key, name }: Of<'ask'>,
+  { accepted, value }: Extract<StrongAnswer, { readonly kind: 'promised' }>,
+  holds: Holdings,
+): StrongMessage | undefined {
+  if (value === undefined) return undefined
+  const isShared = isSameBallot(accepted, holds.accepted)
+  const diff = diffOf(isShared ? value : undefined, value, holds.ids)
+  return { to: 'strong', kind: 'short promise', key, name, accepted, base: isShared ? accepted : noBallot, diff }
+}
+
+/** Replaces the messages of a step by the forms that their receivers can use. */
+export function shortenSent(context: StrongContext, settings: StrongSettings, before: Partial<WithStrong>): void {
+  const { effects } = context
+  for (let at = effects.length - 1; at >= 0; at--) {
+    const effect = effects[at] as NodeEffect
+    if (effect.kind !== 'send' || effect.message.to !== 'strong') continue
+    const message = effect.message as StrongMessage
+    const sent = isEarlierRelease(context, effect.to)
+      ? forEarlierRelease(context, settings, message)
+      : message.kind === 'ask' && votersOf(context.members).includes(context.self)
+        ? shortAsk(message, before.strong?.acceptors.get(message.key))
+        : message
+    if (sent === undefined) effects.splice(at, 1)
+    else if (sent !== message) effects[at] = { kind: 'send', to: effect.to, message: sent }
+  }
+}
+
+/** The other members have most likely accepted the same state as this one. */
+function shortAsk(message: Of<'ask'>, own: StrongAcceptor | undefined): StrongMessage {
+  const { epoch, key, name, ask } = message
+  const { accepted = noBallot, value: state } = own ?? {}
+  if (!hasLogs(ask.kind === 'accept' ? ask.value.value : state?.value)) return message
+  const { ballot } = ask
+  if (ask.kind === 'prepare')
+    return {
+      to: 'strong',
+      kind: 'short prepare',
+      epoch,
+      key,
+      name,
+      ballot,
+      holds: { accepted, ids: idsIn(state?.value) },
+    }
+  const diff = diffOf(state, ask.value)
+  return { to: 'strong', kind: 'short accept', epoch, key, name, ballot, next: ask.next, base: accepted, diff }
+}
+
+/** Returns undefined if this node lacks the type of a log. The peer then takes it for a silent member. */
+function forEarlierRelease(
+  context: StrongContext,
+  { fields }: StrongSettings,
+  message: StrongMessage,
+): StrongMessage | undefined {
+  const { value } = stateIn(message) ?? {}
+  if (value === undefined || !hasLogs(value)) return message
+  const plain = withoutLogs(fields, value, versionsKnownTo(context))
+  return hasLogs(plain) ? undefined : withValue(message, plain)
+}
+
+/** Returns a message with its whole state. Returns undefined if it was handled here, or cannot be completed. */
+export function completeMessage(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): StrongMessage | undefined {
+  const isMember = votersOf(context.members).includes(from)
+  switch (message.kind) {
+    case 'short prepare':
+    case 'short accept':
+      if (isOfOtherEpoch(context, from, message.epoch) || !isMember) return undefined
+      return completeAsk(context, settings, from, message)
+    case 'short promise': {
+      const { name, accepted } = message
+      const value = isMember ? completeState(context, settings, message) : undefined
+      return value && { to: 'strong', kind: 'answer', name, answer: { kind: 'promised', accepted, value } }
+    }
+    case 'lacks':
+      if (isMember) catchUp(context, from, message)
+      return undefined
+    default:
+      return withKnownLogs(context, settings, from, message)
+  }
+}
+
+function completeAsk(
+  context: StrongContext,
+  settings: StrongSettings,
+  from: string,
+  message: Of<'short prepare' | 'short accept'>,
+): StrongMessage | undefined {
+  const { epoch, key, name, ballot } = message
+  const whole = { to: 'strong', kind: 'ask', epoch, key, name } as const
+  if (message.kind === 'short prepare') return { ...whole, ask: { kind: 'prepare', ballot }, holds: message.holds }
+  const own = context.strong.acceptors.get(key)
+  // The acceptor does not look at the state of a ballot that it has accepted already, or that it refuses.
+  const isUnread = own !== undefined && (isSameBallot(ballot, own.accepted) || isBelow(ballot, own.promised))
+  const value = isUnread ? (own.value ?? emptyCasState<RegisterValue>()) : completeState(context, settings, message)
+  const { next } = message
+  if (value !== undefined) return { ...whole, ask: { kind: 'accept', ballot, value, ...(next && { next }) } }
+  note(context, 'member lacks the state that an accept extends')
+  // Tails have been tried if the accept names no ballot.
+  const ids = isSameBallot(message.base, noBallot) ? [] : idsIn(own?.value?.value)
+  send<StrongMessage>(context, from, { to: 'strong', kind: 'lacks', key, name, ballot, ids })
+  return undefined
+}
+
+function completeState(
+  context: StrongContext,
+  { fields }: StrongSettings,
+  { kind, key, base, diff }: Of<'short accept' | 'short promise'>,
+): State | undefined {
+  const own = context.strong.acceptors.get(key)
+  const hasBase = !isSameBallot(base, noBallot)
+  if (hasBase && !isSameBallot(base, own?.accepted ?? noBallot)) return undefined
+  const state = withDiffs(hasBase ? own?.value : undefined, [diff], own?.value?.value)
+  const hasGrown = Object.values(diff.value ?? {}).some(entry => entry instanceof LogTail && entry.patches.length > 0)
+  if (state?.value === undefined || !hasGrown) return state
+  const value = withShortLogs(fields, state.value, versionsKnownTo(context))
+  if (value !== undefined) return { ...state, value }
+  // Only an accept can be answered with `lacks`.
+  return kind === 'short promise' ? state : undefined
+}
+
+/**
+ * Sends this member's latest accept to a member that could not apply one. That includes a round that has ended without that member,
+ * or it would lack every later state, too.
+ */
+function catchUp(context: StrongContext, to: string, { key, name: asked, ballot: lacked, ids }: Of<'lacks'>): void {
+  const { running, hints, rows } = context.strong
+  const run = running.find(each => each.key === key && each.state.phase === 'accept')
+  const hint = hints.get(key)?.promised
+  const ballot = run?.state.ballot ?? (hint && ballotOf(hint.ballot.counter - 1, hint.ballot.proposer))
+  const value = run?.state.value ?? hint?.state
+  const link = JSON.stringify([to, key])
+  // Accepts that were under way fail as well, and need no second copy.
+  if (ballot === undefined || value === undefined || isBelow(lacked, rows.caughtUp.get(link) ?? noBallot)) return
+  setRows(context, { caughtUp: rows.caughtUp.with(link, ballot) })
+  send<StrongMessage>(context, to, {
+    ...{ to: 'strong', kind: 'short accept', epoch: run?.epoch ?? context.members.epoch, key },
+    name: run ? { operation: run.id, attempt: run.attempt, call: run.state.round.call } : asked,
+    ballot,
+    next: ballotOf(ballot.counter + 1, ballot.proposer),
+    base: noBallot,
+    diff: diffOf(undefined, value, ids),
+  })
+}
+
+/**
+ * Replaces the logs in a whole state by this member's own, where they are equal. Otherwise a client or an earlier release would seem
+ * to change a field by sending it back.
+ */
+function withKnownLogs(
+  context: StrongContext,
+  { fields }: StrongSettings,
+  from: string,
+  message: StrongMessage,
+): StrongMessage {
+  const { value } = stateIn(message) ?? {}
+  if (value === undefined) return message
+  const { acceptors, running } = context.strong
+  const key = 'key' in message ? message.key : running.find(({ attempt }) => attempt === message.name.attempt)?.key
+  const stored = (key === undefined ? undefined : acceptors.get(key)?.value?.value) ?? {}
+  const isTrusted = votersOf(context.members).includes(from)
+  let known = value
+  for (const [name, datum] of Object.entries(value)) {
+    const own = datumIn(stored, name)
+    const field = own instanceof RowLog ? fields.find(each => each.name === name) : undefined
+    const isSame =
+      datum instanceof RowLog
+        ? own instanceof RowLog && own.last.id === datum.last.id
+        : field !== undefined &&
+          datum instanceof Uint8Array &&
+          sameBytes(datum, encodedField(field, stored, versionsKnownTo(context)))
+    if (isSame) known = withEntry(known, name, own as RowLog, stored[layoutEntry(name)])
+    else if (datum instanceof RowLog && !isTrusted) known = { ...known, [name]: withOwnIds(datum) }
+  }
+  return withValue(message, known)
+}

@@ -1,0 +1,122 @@
+/**
+ * The difference between two states of a register, as members send and save it. It does not grow with a map or with the writers.
+ */
+
+import { recordOf, valuesEqual } from '../../core/codec/value'
+import { type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { extended, LogTail, logOf, RowLog, recentIds, tailSince } from '../rows/row-log'
+import { datumIn, isBytesOrLog, isSameDatum, type RegisterValue, type StrongDatum } from './register-value'
+
+type State = CasState<RegisterValue>
+
+/** Entries of a register, where a tail may stand for a log. */
+export interface Entries {
+  readonly [name: string]: StrongDatum | LogTail
+}
+
+/** `value` has the changed entries, and `rows` the changed operations. */
+export interface StateDiff extends CasState<Entries> {
+  readonly removed: readonly string[]
+  /** True if `rows` replaces all operations, because the two states are on different branches. */
+  readonly hasAllRows: boolean
+}
+
+/** Returns the versions of its logs that a store can extend. */
+export function idsIn(value: RegisterValue = {}): readonly number[] {
+  return Object.values(value).flatMap(datum => (datum instanceof RowLog ? recentIds(datum) : []))
+}
+
+/** Returns the shortest form of an entry for a store that has these versions. */
+export function shortened(datum: StrongDatum, ids: readonly number[]): StrongDatum | LogTail {
+  return (datum instanceof RowLog && tailSince(datum, ids)) || datum
+}
+
+/** Returns the entry that a short form stands for; undefined if `own` is not the log that it extends. */
+export function completed(entry: StrongDatum | LogTail, own: StrongDatum | undefined): StrongDatum | undefined {
+  if (!(entry instanceof LogTail)) return entry
+  return isBytesOrLog(own) ? extended(logOf(own), entry) : undefined
+}
+
+/** @param ids the versions of logs that the reader has, besides those in `before`. */
+export function diffOf(before: State | undefined, after: State, ids: readonly number[] = []): StateDiff {
+  const { value: old = {}, rows: oldRows } = before ?? emptyCasState<RegisterValue>()
+  const { value, version, places, dropped } = after
+  const names = Object.keys(value ?? {}).filter(name => !isSameDatum(datumIn(old, name), value?.[name]))
+  const entries = names.map(name => {
+    const [from, to] = [datumIn(old, name), value?.[name] as StrongDatum]
+    if (!(to instanceof RowLog && isBytesOrLog(from))) return shortened(to, ids)
+    // A state that was never agreed on may be replaced by another branch.
+    const log = logOf(from)
+    return tailSince(to, [log.last.id]) ?? shortened(to, recentIds(log))
+  })
+  const removed = Object.keys(old).filter(name => value === undefined || !Object.hasOwn(value, name))
+  const rows = changedRows(oldRows, after)
+  return {
+    value: value && (recordOf(names, entries) as Entries),
+    removed,
+    version,
+    places,
+    dropped,
+    rows: rows ?? after.rows,
+    hasAllRows: rows === undefined,
+  }
+}
+
+/** Returns the operations that are new or changed; undefined if adding them would leave some that `after` lacks. */
+function changedRows(before: readonly CasRow[], { rows, dropped }: State): readonly CasRow[] | undefined {
+  if (before === rows) return []
+  const changed: CasRow[] = []
+  const gone: CasRow[] = []
+  let at = 0
+  for (const row of rows) {
+    while (at < before.length && (before[at] as CasRow).place < row.place) gone.push(before[at++] as CasRow)
+    if (isSameRow(row, before[at])) at++
+    else changed.push(row)
+  }
+  const writers = new Set(changed.map(({ writer }) => writer))
+  const isReplaced = ({ place, writer }: CasRow): boolean => place <= dropped || writers.has(writer)
+  return gone.every(isReplaced) && before.slice(at).every(isReplaced) ? changed : undefined
+}
+
+const isSameRow = (a: CasRow, b: CasRow | undefined): boolean =>
+  a === b || (a.place === b?.place && valuesEqual({ ...a } as never, { ...b } as never))
+
+/**
+ * Applies differences in order. Returns undefined if one extends a log that is not there.
+ *
+ * @param logs the entries that tails extend, if `base` lacks them.
+ */
+export function withDiffs(
+  base: State | undefined,
+  diffs: readonly StateDiff[],
+  logs: RegisterValue = {},
+): State | undefined {
+  const start = base ?? emptyCasState<RegisterValue>()
+  const last = diffs.at(-1)
+  if (last === undefined) return start
+  const entries = new Map(Object.entries(start.value ?? {}))
+  const added = new Map<string, CasRow>()
+  let { rows } = start
+  let isChanged = (start.value === undefined) !== (last.value === undefined)
+  for (const diff of diffs) {
+    for (const name of diff.removed) isChanged = entries.delete(name) || isChanged
+    for (const [name, entry] of Object.entries(diff.value ?? {})) {
+      const datum = completed(entry, entries.get(name) ?? datumIn(logs, name))
+      if (datum === undefined) return undefined
+      entries.set(name, datum)
+      isChanged = true
+    }
+    if (diff.hasAllRows) {
+      added.clear()
+      rows = []
+    }
+    for (const row of diff.rows) added.set(row.writer, row)
+  }
+  const { version, places, dropped } = last
+  if (added.size > 0 || dropped !== start.dropped)
+    rows = [...rows.filter(({ writer }) => !added.has(writer)), ...added.values()]
+      .filter(({ place }) => place > dropped)
+      .sort((a, b) => a.place - b.place)
+  const value = isChanged ? last.value && recordOf([...entries.keys()], [...entries.values()]) : start.value
+  return { value: value as RegisterValue | undefined, version, places, dropped, rows }
+}
