@@ -61,6 +61,8 @@ export type RequestEvent<Request> = Extract<ProtocolEvent<never, Request, never>
 /** A request to a node. Its kind selects the part that handles it, and each part declares its own kinds. */
 export interface NodeRequest {
   readonly kind: string
+  /** Names a part to add first, if the node does not have it yet. */
+  readonly to?: string
 }
 
 /** Cancels an operation that is retried until then. Answered in the same step, with the outcome of that operation. */

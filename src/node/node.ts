@@ -59,10 +59,18 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
  *
  * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is changed then.
  */
-export function node(options: NodeOptions, code: NodeCode): (self: Self) => NodeMachine {
+export function node(options: NodeOptions, code: NodeCode): (self: Self, own?: OwnPart) => NodeMachine {
   const settings = { ...settingsOf(options, code), ...code, options: options.topology }
-  const { findPart } = code
-  const first: readonly Part[] = [...(code.schema ? [code.schema] : []), replicatedPart(settings), ...code.parts]
+  const shared: readonly Part[] = [...(code.schema ? [code.schema] : []), replicatedPart(settings), ...code.parts]
+  const usual = machinesOf(shared, settings)
+  return (self, own) => (own ? machinesOf([own(settings), ...shared], settings) : usual)(self)
+}
+
+/** Makes a part that only one node has. It comes before all others. */
+export type OwnPart = (settings: ReplicatedSettings) => Part
+
+function machinesOf(first: readonly Part[], settings: ReplicatedSettings & NodeCode): (self: Self) => NodeMachine {
+  const { findPart } = settings
   const withAdded = memoByIdentity((added: readonly string[]) => [
     ...first,
     ...added.flatMap(name => findPart(name) ?? []),
@@ -127,7 +135,8 @@ function start(context: StepContext, event: NodeStart): void {
 }
 
 function request(context: StepContext, event: RequestEvent<NodeRequest>): void {
-  const { kind } = event.request
+  const { kind, to } = event.request
+  if (to !== undefined) partFor(context, to)
   if (kind === 'end') {
     const { of } = event.request as CancelRequest
     let outcome: Outcome<NodeReply> | undefined

@@ -18,6 +18,8 @@ export type PeerEvent =
       readonly writable?: number | undefined
       /** True if this node has dialed the peer, even if the connection in use is one that the peer has opened. */
       readonly isDialed?: boolean | undefined
+      /** True if the peer is another tab of this browser. */
+      readonly isTab?: boolean | undefined
       /** True if the peer's release has the outbox protocol. */
       readonly hasOutbox?: boolean | undefined
       /** The time that the peer took to answer the handshake. */

@@ -4,6 +4,7 @@
 
 import { invariant, show } from '../core/base/error'
 import { isPlainObject, valuesEqual } from '../core/codec/value'
+import type { Actions } from '../guarantees/actions/declared'
 import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
 import { features } from '../store/features'
 import type { Plan } from '../store/plan'
@@ -26,12 +27,12 @@ const year2001 = 1e12
 
 /** Rejects with what `authorize` throws, and with an `InvariantError` for an answer that makes no sense. */
 export async function admit(
-  authorize: RoomServerOptions['authorize'],
+  { authorize, actions }: Pick<RoomServerOptions, 'authorize' | 'actions'>,
   request: RoomRequest,
   plan: Plan,
 ): Promise<Ticket | Refusal> {
   const answer = authorize === undefined || (await authorize(request))
-  if (answer === true) return fullAccess
+  if (answer === true) return actions ? { permissions: { ...fullAccess.permissions, actions: true } } : fullAccess
   if (answer === false || typeof answer === 'string') return { refuse: answer || 'not authorized' }
   const { checkedGrant, checkedRefusal } = features.rules.get()
   if (isRefusal(answer)) return checkedRefusal(answer)
@@ -39,7 +40,7 @@ export async function admit(
   if (typeof answer !== 'object' || answer === null || !isPlainObject(answer))
     checkedGrant(answer, 'authorize returned', plan)
   const { until, ...permissions }: RoomPermissions = answer
-  const { user, members } = checkedGrant(permissions, 'authorize returned', plan)
+  const { user, members } = checkedGrant(permissions, 'authorize returned', plan, actions)
   invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Omit members.')
   const untilMs = until instanceof Date ? until.getTime() : until
   invariant(untilMs === undefined || (typeof untilMs === 'number' && untilMs >= year2001), 'argument', () => {
@@ -48,17 +49,25 @@ export async function admit(
   return { permissions: user === undefined ? permissions : { ...permissions, user }, untilMs }
 }
 
-/** A process with an earlier schema may list fields that this one has renamed or lacks. */
-export function forwardedTicket(ticket: Ticket, { fields, written, agreed }: Plan): Ticket {
+/** A process with an earlier schema may list fields or actions that this one has renamed or lacks. */
+export function forwardedTicket(ticket: Ticket, { fields, written, agreed }: Plan, declared?: Actions): Ticket {
   const own = (listed: Permissions['write'], among: Plan['fields']): Permissions['write'] =>
     typeof listed !== 'object'
       ? listed
       : listed.flatMap(
           name => (among.find(({ label }) => label === name) ?? among.find(field => field.name === name))?.label ?? [],
         )
-  const { read, write, strong } = ticket.permissions
+  const { read, write, strong, actions } = ticket.permissions
+  const isDeclared = (name: string): boolean => declared === undefined || Object.hasOwn(declared.byName, name)
   const lists = { read: own(read, fields), write: own(write, written), strong: own(strong, agreed) }
-  return { ...ticket, permissions: { ...ticket.permissions, ...lists } as Permissions }
+  return {
+    ...ticket,
+    permissions: {
+      ...ticket.permissions,
+      ...lists,
+      ...(typeof actions === 'object' && { actions: actions.filter(isDeclared) }),
+    } as Permissions,
+  }
 }
 
 /** Returns true if a user equals a pattern, or has all its properties. */

@@ -26,7 +26,7 @@ const hooks = [
 const known: readonly (keyof RoomServerOptions)[] = [
   ...(['port', 'host', 'server', 'path', 'allowedOrigins', 'isOriginAllowed'] as const),
   ...(['bufferedBytesMax', 'connectionsMax', 'requestMs', 'rules', 'saveAfter', 'engine', 'address', 'idle'] as const),
-  ...(['version', 'budget', 'rateLimits', 'feeds', 'closeDeadline'] as const),
+  ...(['version', 'budget', 'rateLimits', 'feeds', 'actions', 'closeDeadline'] as const),
   ...hooks,
   ...storeOptions,
 ]
@@ -98,7 +98,7 @@ export function checkRoomsOptions(options: RoomServerOptions): void {
   for (const scope of ['user', 'room'] as const) checkNumbers(`rateLimits.${scope}`, rateLimits?.[scope], ratesMin)
   for (const time of [idle, saveAfter, closeDeadline]) duration(time)
   const ofStores = storeOptionsOf(options)
-  checkOptions(ofStores)
+  checkOptions({ ...ofStores, ...('actions' in options && { actions: options.actions }) })
   checkEngines(ofStores)
 }
 

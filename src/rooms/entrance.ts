@@ -49,7 +49,8 @@ export async function openEntrance(
     const { url, headers } = connection.info as { url: string; headers: IncomingHttpHeaders }
     const room = roomIn(url)
     const forwarded = forwardedIn(headers, room)
-    if (forwarded !== undefined) return visit(lobby, connection, room, forwardedTicket(forwarded.ticket(), plan))
+    if (forwarded !== undefined)
+      return visit(lobby, connection, room, forwardedTicket(forwarded.ticket(), plan, options.actions))
     if (isRoomName(room)) return visit(lobby, connection, room)
     lobby.refused(room.slice(0, 200), roomNameForm, 'invalid')
     connection.close(roomNameForm, 'final')

@@ -29,7 +29,7 @@ const deadline = 15_000
 export async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string): Promise<Opened> {
   // Errors of the engine are thrown here, not only reported.
   const held = await lobby.registry.hold(room)
-  const { replica: _, members: __, rules: ___, ...options } = kind.options
+  const { replica: _, members: __, rules: ___, actions: ____, ...options } = kind.options
   const opened = await openWithParts(kind.schema, {
     ...options,
     peers: [innerTransport(lobby, room)],

@@ -4,6 +4,7 @@
  * The store is the only member of its room, so it decides about strong and quorum data alone.
  */
 
+import { roomLinks } from '../guarantees/actions/handle-host'
 import type { RecoveryRequest } from '../guarantees/recovery/part'
 import type { Schema } from '../guarantees/schema'
 import type { NodeState } from '../node/node-state'
@@ -20,8 +21,10 @@ import type { Clock } from '../store/platform'
 import type { Store } from '../store/store'
 import type { StructState } from '../types/struct'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
+import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups/room-follow-ups'
 import { changeReporter, type Lanes } from './hooks'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
+import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
 import { identityIn, isTombstone } from './records'
 import type { Opener } from './registry'
@@ -41,6 +44,8 @@ export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' 
   readonly feeds?: FeedsHost
   /** When the server started, if it keeps its rooms only in memory. */
   readonly inMemorySinceMs?: number | undefined
+  /** Set if the rooms have actions. */
+  readonly followUps?: FollowUpsHost | undefined
   /** Returns the time that closing may still take. */
   readonly closeMs: () => number
   readonly onError: (error: unknown, room?: string) => void
@@ -90,7 +95,10 @@ const unopened: Room = {
 
 const [saveAttempts, reopenMs] = [10, 100]
 
-const authorize = (connection: Connection): Permissions => (connection as Admitted).permissions
+function authorize(connection: Connection): Permissions {
+  const { permissions, isServer } = connection as Admitted
+  return isServer ? { ...permissions, actions: true } : permissions
+}
 
 class LocalRoom implements Room, Transport, DiskOwner {
   readonly label = 'room'
@@ -98,6 +106,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   opened = undefined as unknown as Opened
   draining: Promise<void> | undefined = undefined
   feeds: RoomFeeds | undefined = undefined
+  followUps: RoomFollowUps | undefined = undefined
   private host: TransportHost | undefined = undefined
   private readonly disk: RoomDisk
   private uncount: () => void = ignore
@@ -115,12 +124,14 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   async open(): Promise<void> {
     const { kind, name, disk } = this
-    const { onOpen, onChange, feeds, inMemorySinceMs: sinceMs } = kind
+    const { onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
+    const peers = [this]
+    if (followUps) roomLinks.set(peers, { checkRoom: checkRoomName, changed: () => this.followUps?.changed() })
     const options: StoreOptions = {
       storage: disk,
-      peers: [this],
+      peers,
       authorize,
       onError,
       onRefused: (_, reason) => kind.refused(name, reason, 'invalid'),
@@ -134,6 +145,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       this.uncount = kind.budget.follow(context, () => this.shed())
       if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
         this.feeds = roomFeeds(feeds, name, disk, context)
+      if (followUps) this.followUps = roomFollowUps(followUps, name, disk, context)
       if (session.exported !== undefined) store.import(session.exported)
       session.imported?.()
       const event = { room: name, store: store as Store<unknown> }
@@ -177,6 +189,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   write(changes: readonly RecordChange[]): Promise<void> {
+    this.followUps?.beforeWrite(changes)
     return (this.feeds ?? this.disk).write(changes)
   }
 
@@ -208,7 +221,12 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   settle(): Promise<unknown> {
-    return Promise.all([this.kind.lanes.idle(this.name), this.rush(async () => this.feeds?.settle())])
+    const work = async (): Promise<void> => {
+      // Feeds have to deliver what the follow-ups change.
+      if (this.followUps) await this.followUps.settle()
+      await this.feeds?.settle()
+    }
+    return Promise.all([this.kind.lanes.idle(this.name), this.rush(work)])
   }
 
   drain(): Promise<void> {
@@ -234,6 +252,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   private async closeStore(): Promise<void> {
     await this.rush(() => this.opened.store.close())
     this.feeds?.stop()
+    this.followUps?.stop()
     this.uncount()
   }
 

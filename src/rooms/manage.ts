@@ -10,10 +10,12 @@ import { type Backup, decodeBackup, encodeBackup } from './backup-format'
 import { openCopy } from './feeds/content'
 import { feedPrefix } from './feeds/journal'
 import { type FeedsHost, feedDeletion } from './feeds/room-feeds'
+import { hasFollowUps } from './follow-ups/room-follow-ups'
 import type { NameSet } from './name-set'
 import { checkRoomName, isRoomName, versionsSuffix } from './names'
 import type { RoomServerOptions } from './options'
 import { applyChanges, identityIn, isEmpty, type Records, revisionKey } from './records'
+import type { Registration } from './registration'
 import type { Registry } from './registry'
 import type { Room } from './room'
 import type { Loaded } from './saved-storage'
@@ -34,6 +36,8 @@ export interface ManagementHost {
   readonly openRooms: () => readonly string[]
   /** Lets the feeds of a room catch up. */
   readonly wake: (room: string) => Promise<unknown>
+  /** Registers a room for its follow-ups. */
+  readonly register: (room: string) => Registration
 }
 
 export type Management = Pick<ManagedRoomServer<unknown>, 'list' | 'delete' | 'copy' | 'backup' | 'restore'>
@@ -74,11 +78,13 @@ export function management(host: ManagementHost): Management {
   /** The versions come first, so a room that exists is complete. */
   async function write(room: string, backup: Backup, identityFor: (old: Loaded) => string): Promise<void> {
     await replaceVersions(room, backup.versions)
+    const registration = hasFollowUps(backup.room.keys()) ? host.register(room) : undefined
+    await registration?.saved
     await replace(
       room,
       old => named(backup.room, identityFor(old)),
       async () => deleted?.remove(room, true),
-    )
+    ).finally(() => registration?.end(false, host.clock.wallMs()))
     if (host.feeds.all.length > 0) await host.wake(room)
   }
 

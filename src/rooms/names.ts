@@ -17,7 +17,7 @@ export function checkRoomName(name: unknown): void {
 /** Ends the name of the room that holds the versions of another. */
 export const versionsSuffix = '~versions'
 
-/** Lists the rooms whose feeds may be behind. */
+/** Lists the rooms whose feeds may be behind, or that have follow-ups. */
 export const dueRoom = '~due'
 
 /** Lists the deleted rooms whose tombstone is in their own storage. */

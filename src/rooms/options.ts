@@ -3,6 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
 import type { Duration } from '../core/base/duration'
+import type { Actions } from '../guarantees/actions/declared'
 import type { Storage } from '../store/adapter'
 import type { Permissions, Refusal } from '../store/connections/grant'
 import type { RelayEngine } from '../store/engine-adapter'
@@ -166,9 +167,15 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   /**
    * The version of your application, such as its commit. A later process with another version takes rooms over from earlier ones.
    *
-   * Default: processes compare only their schemas, their feeds and the source text of their rules.
+   * Default: processes compare only their schemas, their feeds and the source text of their rules and actions.
    */
   readonly version?: string
+  /**
+   * Actions from `actionsOf`, which clients call with `callsOf`.
+   *
+   * @see docs/actions.md
+   */
+  readonly actions?: Actions
   /** Limits on the memory of the whole server. */
   readonly budget?: RoomsBudget
   /** Limits on the messages and bytes per second of each user and each room. */

@@ -57,8 +57,8 @@ export class RoomDisk implements Storage {
 
   /** Delays the next writes until `ready` resolves, or the storage closes. */
   hold(ready: Promise<void>): void {
-    const held = signal()
-    this.held = held
+    this.held ??= signal()
+    const { held } = this
     void this.inTurn(() => Promise.race([ready, held.promise]))
   }
 
@@ -77,6 +77,7 @@ export class RoomDisk implements Storage {
 
   close(): Promise<void> {
     this.held?.resolve()
+    this.held = undefined
     return this.turn ? this.inTurn(() => this.session.close()) : this.session.close()
   }
 

@@ -4,6 +4,7 @@ import type { Connection, ConnectionHandlers } from '../store/adapter'
 import type { Permissions } from '../store/connections/grant'
 import type { Opened } from '../store/open'
 import type { RoomFeeds } from './feeds/room-feeds'
+import type { RoomFollowUps } from './follow-ups/room-follow-ups'
 import type { Closable } from './registry'
 import type { Loaded } from './saved-storage'
 
@@ -32,6 +33,7 @@ export interface Room extends Closable {
   /** Set once it takes no more input from clients. */
   readonly draining?: Promise<void> | undefined
   readonly feeds?: RoomFeeds | undefined
+  readonly followUps?: RoomFollowUps | undefined
   /** Returns true if it has to be opened again: its store is closed, or its owner is gone. */
   readonly isGone: () => boolean
   /** Connects a client whose hello is still to come. Resolves to undefined if that has failed. */

@@ -21,9 +21,11 @@ import { checkedFilter, checkRoomsOptions, storeOptionsOf } from './check-option
 import { type Cluster, cluster } from './cluster/cluster'
 import { otherProcess } from './cluster/forward'
 import { startEngine } from './cluster/start'
+import { dueRooms } from './due'
 import { openEntrance } from './entrance'
-import { dueRooms } from './feeds/due'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
+import type { FollowUpsHost } from './follow-ups/room-follow-ups'
+import { targets } from './follow-ups/targets'
 import { lanes as newLanes } from './hooks'
 import { openRoom, type RoomKind } from './local-room'
 import { management } from './manage'
@@ -71,10 +73,10 @@ export async function rooms<const S, User = unknown>(
 }
 
 async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<ManagedRoomServer<S>> {
-  const { exists, clock = systemClock, replica = 'server', connectionsMax = 10_000, observer } = options
+  const { exists, actions, clock = systemClock, replica = 'server', connectionsMax = 10_000, observer } = options
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
-  const plan = await prepare(schema, replica)
+  const plan = await prepare(schema, replica, actions)
   const [lanes, counts, own] = [newLanes(), noCounts(), backendOf(options, clock, onError)]
   const feeds: FeedsHost = {
     all: namedFeeds(options, plan),
@@ -82,7 +84,12 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
     clock,
     lanes,
     onError,
-    register: room => due.register(room),
+    register: room => due.register(room, 'feeds'),
+  }
+  const followUps: FollowUpsHost = {
+    register: room => due.register(room, 'follow-ups'),
+    deliver: followUp => others.deliver(followUp),
+    isClosing: () => lobby.isClosing,
   }
   const engine = await startEngine(options, onError)
   let closesMs: number | undefined
@@ -111,8 +118,8 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
   const common = { ...given, ...memory.options, replica, members: [replica], connections: limits }
   const shared = { clock, lanes, budget, closeMs, onError, refused }
   const documents: RoomKind = {
-    ...{ ...options, ...shared, schema, feeds },
-    options: { ...common, rules: { ...rules, checkGrowth: budget.checkGrowth } },
+    ...{ ...options, ...shared, schema, feeds, followUps: actions && followUps },
+    options: { ...common, ...(actions && { actions }), rules: { ...rules, checkGrowth: budget.checkGrowth } },
     inMemorySinceMs: own.bytes && !engine ? clock.wallMs() : undefined,
     revived: async room => deleted?.remove(room, true),
   }
@@ -136,7 +143,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
     strangers: new Strangers(limits.handshakesMax),
     limiter: limiter(options.rateLimits ?? {}, clock),
     exists: async room => exists === undefined || Boolean(await exists(room)),
-    admit: request => admit(options.authorize, request, plan),
+    admit: request => admit(options, request, plan),
     received: bufferBudget({
       bytesMax: options.budget?.bufferBytesMax ?? heapBytesMax() / 8,
       clock,
@@ -172,7 +179,9 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
   const stores = serverStores(lobby, kindOf, processes !== undefined)
   const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)
   const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
-  const due = dueRooms({ entries, clock, lanes, onError, processes, registry: open })
+  const others = targets(lobby, stores.lend)
+  const does = { feeds: feeds.all.length > 0, 'follow-ups': actions !== undefined }
+  const due = dueRooms({ entries, clock, lanes, does, onError, processes, registry: open })
   const openRooms = (): string[] =>
     open.all().flatMap(([name, { room }]) => (room.opened && isRoomName(name) ? [name] : []))
   const status = (): RoomsStatus => statusOf(lobby, processes?.problem(), due.waiting())
@@ -187,7 +196,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
     // Hooks can still open rooms, and feeds need their list until they are done.
     await Promise.all(open.all().map(([name]) => isRoomName(name) && open.retire(name)))
     await within(clock, closeMs(), lanes.idle())
-    await Promise.all([stores.close(), entries.close(), deleted?.close()])
+    await Promise.all([stores.close(), others.close(), entries.close(), deleted?.close()])
     await open.close()
     if (!(await endsWithin(clock, closeMs(), lanes.idle())))
       onError(new Error('rooms: a hook or a feed was still running when closeDeadline passed.'))
@@ -202,7 +211,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
     await close()
     throw new StorageError('failed', `rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
   })
-  if (feeds.all.length > 0) due.start()
+  if (does.feeds || does['follow-ups']) due.start()
   return Object.freeze<ManagedRoomServer<S>>({
     ...management({
       schema,
@@ -215,6 +224,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
       openRooms,
       registry: open,
       wake: due.wake,
+      register: followUps.register,
     }),
     address: entrance.address,
     status,
@@ -237,9 +247,9 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
 }
 
 /** Opens a store on trial: a mistake in the schema shows at the start, and the first client does not wait for code. */
-async function prepare(schema: Schema, replica: string): Promise<Plan> {
+async function prepare(schema: Schema, replica: string, actions: RoomServerOptions['actions']): Promise<Plan> {
   await Promise.all([features.rules.load(), features.sending.load()])
-  const { store, context } = await openWithParts(schema, { replica, members: [replica] })
+  const { store, context } = await openWithParts(schema, { replica, members: [replica], ...(actions && { actions }) })
   await store.close()
   return context.plan
 }

@@ -165,9 +165,9 @@ export const trialKey = 'trial'
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
 
-/** Returns true for the records that a peer waits for: votes, the stop of a member, and the ledger with a new rejection. */
+/** Returns true for the records that a peer waits for: votes, results, the stop of a member, and a new rejection. */
 export const isUrgent = (key: string): boolean =>
-  isVote(key) || /^(eventual|causal)\/ledger$|^recovery\/report/.test(key)
+  isVote(key) || /^(eventual|causal)\/ledger$|^recovery\/report|^actions\//.test(key)
 
 const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
 

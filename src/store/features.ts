@@ -16,6 +16,7 @@ export const features = {
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
+  calls: /* @__PURE__ */ lazy('calls', () => import('../guarantees/actions/handle-caller')),
   // Loaded by the step of a node
   translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
   ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),

@@ -4,6 +4,22 @@
  * @packageDocumentation
  */
 
+export type { Action, Actions } from '../guarantees/actions/declared'
+export {
+  type Calls,
+  type CallsVerbs,
+  callsOf,
+  type PendingCallOf,
+} from '../guarantees/actions/handle'
+export {
+  type ActionContext,
+  type ActionEdit,
+  type ActionValue,
+  action,
+  actionsOf,
+  type FollowUp,
+} from '../guarantees/actions/handle-actions'
+export type { CallOptions, PendingCall } from '../guarantees/actions/handle-options'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
 export type { RelayOptions } from '../guarantees/eventual/engine-timing'
 export type { LocalHandle } from '../guarantees/eventual/handle'

@@ -7,7 +7,7 @@ import type { Guarantee } from '../guarantees/catalog'
 import { membershipPart } from '../guarantees/membership/part'
 import { runtimes } from '../guarantees/runtimes'
 import type { ChangeFilter } from '../node/change-filter'
-import type { NodeMachine } from '../node/node'
+import type { NodeMachine, OwnPart } from '../node/node'
 import { node } from '../node/node'
 import type { NodeOptions } from '../node/node-state'
 import { outboxCodec } from '../node/outbox/message-codec'
@@ -43,7 +43,7 @@ const steppingFilter: ChangeFilter = (change, isOfRights) => (stepping as Change
 
 /** Makes nodes, and encodes their messages. */
 export interface NodeMaker {
-  readonly node: (self: Self) => NodeMachine
+  readonly node: (self: Self, own?: OwnPart) => NodeMachine
   readonly codecs: Codecs
 }
 
@@ -68,13 +68,15 @@ export function nodeMaker(
   const last = makers.get(plan)
   const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how) }
   makers.set(plan, known)
-  return changeFilter ? { ...known.make, node: self => filtered(known.make.node(self), changeFilter) } : known.make
+  return changeFilter
+    ? { ...known.make, node: (self, own) => filtered(known.make.node(self, own), changeFilter) }
+    : known.make
 }
 
 /** Returns what the options say about the role of a store. */
-export function topologyOf({ peers = [], authorize, canApply, engine }: StoreOptions): Topology {
+export function topologyOf({ peers = [], authorize, canApply, engine, actions }: StoreOptions): Topology {
   return {
-    decides: Boolean(authorize || canApply) || peers.some(({ role }) => role === 'server'),
+    decides: Boolean(authorize || canApply || actions) || peers.some(({ role }) => role === 'server'),
     authorizes: authorize !== undefined,
     dials: peers.filter(({ role }) => role === 'client').length,
     mayDial: peers.some(({ role }) => role === undefined),
@@ -113,7 +115,9 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     const part =
       name === 'recovery'
         ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
-        : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
+        : name === 'calls' || name === 'actions'
+          ? features.calls.get().partOf(name, options)
+          : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
     if (part !== undefined) made.set(name, part)
     return part
   }

@@ -44,7 +44,8 @@ export function startInstance(
   const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)
-  shell.start(node({ id: name }), peers, disk, { members, epoch: 0, previous, ...recordsOf(session) })
+  const actions = options.actions?.serve({ host, name, shell, peers, disk })
+  shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, ...recordsOf(session) })
   return { name, shell, peers, disk }
 }
 

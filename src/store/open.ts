@@ -94,7 +94,7 @@ const codeForPeers: readonly Loadable[] = [
 
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Loadable[] {
-  const { engine, observer, authorize, canApply } = options
+  const { engine, observer, authorize, canApply, actions } = options
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
@@ -106,6 +106,7 @@ function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly 
     ...(engine === undefined ? [] : [features.engines]),
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),
+    ...(actions ? [actions.code] : []),
   ]
 }
 

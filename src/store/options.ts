@@ -3,6 +3,7 @@
  */
 import { explained, invariant, show } from '../core/base/error'
 import { isReplicaId } from '../core/clock/replica-id'
+import type { Actions } from '../guarantees/actions/declared'
 import type { RelayOptions } from '../guarantees/eventual/engine-timing'
 import type { IncomingChange } from '../node/change-filter'
 import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
@@ -91,6 +92,12 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    * @see docs/security.md#content-rules
    */
   readonly rules?: Rules
+  /**
+   * Actions from `actionsOf`, which this store runs for its clients. It must be the only member.
+   *
+   * @see docs/actions.md
+   */
+  readonly actions?: Actions
   /** Receives errors from listeners and background work. Default: logs to the console. */
   readonly onError?: (error: unknown) => void
   /**
@@ -145,6 +152,7 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   authorize: true,
   canApply: true,
   rules: true,
+  actions: true,
   onError: true,
   onRefused: true,
   onRejected: true,
@@ -182,7 +190,7 @@ export function checkOptions(options: StoreOptions): void {
           show(name),
         ),
       )
-  const { replica, members = [], peers = [], storage, rules } = options
+  const { replica, members = [], peers = [], storage, rules, actions } = options
   if (replica !== undefined) checkNames([replica])
   checkNames(members)
   invariant(members.length <= quorumMembersMax, 'argument', () => {
@@ -196,6 +204,9 @@ export function checkOptions(options: StoreOptions): void {
   }
   invariant(rules === undefined || typeof rules?.preview === 'function', 'argument', () => {
     return `Store: rules must come from rulesOf(schema, { … }), got ${show(rules)}.`
+  })
+  invariant(actions === undefined || typeof actions?.serve === 'function', 'argument', () => {
+    return `Store: actions must come from actionsOf(schema)({ … }), got ${show(actions)}.`
   })
   invariant(Array.isArray(peers) && peers.every(peer => typeof peer?.start === 'function'), 'argument', () => {
     return `Store: peers must be an array of transports, such as [webSocket(url)], got ${show(peers)}.`

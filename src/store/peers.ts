@@ -271,7 +271,8 @@ export class Peers implements LinkEvents, ShellPeers {
     const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const roundTripMs = this.links.to(name)?.roundTripMs
-    inbound.push({ kind: 'connected', peer: name, hasOutbox, isDialed, writable, roundTripMs, ...about })
+    const isTab = peer.label.startsWith('broadcast-channel ')
+    inbound.push({ kind: 'connected', peer: name, isTab, hasOutbox, isDialed, writable, roundTripMs, ...about })
   }
 }
 

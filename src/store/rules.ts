@@ -5,6 +5,7 @@
 import { invariant, named, show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
 import { isPlainObject, valuesEqual } from '../core/codec/value'
+import type { Actions } from '../guarantees/actions/declared'
 import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
 import type { RegisterValue } from '../guarantees/strong/register-value'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
@@ -27,7 +28,7 @@ import { ruledChange } from './rule-check'
 /** What the rules need of a store. */
 export interface AccessParts {
   readonly plan: Plan
-  readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules'>
+  readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules' | 'actions'>
   readonly onError: (error: unknown) => void
 }
 
@@ -85,7 +86,7 @@ export class RuledAccess implements Access {
         ? everything
         : permissions === false
           ? undefined
-          : checkedGrant(permissions, 'permit got', this.parts.plan)
+          : checkedGrant(permissions, 'permit got', this.parts.plan, this.parts.options.actions)
     const known = this.#known.get(peer)
     if (given === undefined && known !== undefined) this.#known.set(peer, { ...known, given })
     invariant(permit(links, peer, given), 'argument', () => {
@@ -111,7 +112,7 @@ export class RuledAccess implements Access {
   #admission(answer: unknown, name: string): Admission {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
     if (isRefusal(answer)) return checkedRefusal(answer)
-    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan)
+    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan, this.parts.options.actions)
     // Unless `authorize` checks names, one user could otherwise push another off the server.
     const present = this.peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
@@ -250,7 +251,7 @@ export function checkedRefusal(given: Refusal): Refusal {
   return { refuse, retry }
 }
 
-const known = ['read', 'write', 'strong', 'history', 'members', 'forward', 'user']
+const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forward', 'user']
 /** A user travels in the handshake, and in a header between the processes of a cluster. */
 const userBytesMax = 4096
 
@@ -258,9 +259,10 @@ const userBytesMax = 4096
  * Permissions with nothing left out.
  *
  * @param from what gave them, for messages: `authorize returned`.
+ * @param declared the actions of the store. Without them any names pass, since another process may have them.
  * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts itself.
  */
-export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
+export function checkedGrant(given: unknown, from: string, plan: Plan, declared?: Actions): Grant {
   // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
   invariant(isPlainObject(given), 'argument', () => {
     return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`
@@ -271,10 +273,11 @@ export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     })
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
-  const { read, history, write, strong, members, forward, user } = given as Permissions
+  const { read, history, write, strong, actions, members, forward, user } = given as Permissions
   checkFields('read', read, [...local, ...agreed])
   checkFields('write', write, local)
   checkFields('strong', strong, agreed)
+  checkActions(actions, declared)
   for (const [key, flag] of Object.entries({ history, members, forward }))
     invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
       return `Permissions: ${key} must be true or false, got ${show(flag)}.`
@@ -287,6 +290,7 @@ export function checkedGrant(given: unknown, from: string, plan: Plan): Grant {
     labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
   return {
     ...grant,
+    ...(Array.isArray(actions) && { actions: [...new Set(actions)].sort() }),
     read: stored(grant.read),
     write: stored(readable('write', grant, local)),
     strong: stored(whole(readable('strong', grant, agreed), grant.read, plan)),
@@ -303,6 +307,14 @@ function checkedUser(user: unknown): unknown {
     return `Permissions: user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`
   })
   return checked
+}
+
+function checkActions(actions: unknown, declared: Actions | undefined): void {
+  if (actions === undefined || typeof actions === 'boolean') return
+  invariant(Array.isArray(actions) && actions.every(name => typeof name === 'string'), 'argument', () => {
+    return `Permissions: actions must be true or an array of names, got ${show(actions)}.`
+  })
+  if (declared !== undefined) checkFields('actions', actions, Object.keys(declared.byName))
 }
 
 function checkFields(key: string, fields: unknown, names: readonly string[]): void {

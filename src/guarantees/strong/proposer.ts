@@ -116,13 +116,14 @@ export function enqueue(context: StrongContext, operation: WaitingOperation): vo
 
 /** Whether it changes a register for this node itself. */
 export function isOwnChange({ kind }: StrongWork): boolean {
-  return kind === 'update' || kind === 'batch' || kind === 'members' || kind === 'settle' || kind === 'renew'
+  return ['update', 'batch', 'members', 'settle', 'renew', 'claim'].includes(kind)
 }
 
 /** Begins the next operation of a key, if none runs. */
 export function pump(context: StrongContext, key: string): void {
   const { running, waiting, queues } = context.strong
   if (running.some(each => each.key === key)) return
+  if (waiting.some(each => each.key === key && each.work.kind === 'claim' && each.work.isHeld)) return
   const next = waiting.find(each => each.key === key)
   if (next === undefined) return
   // Else what clients have made would have to be made again.
@@ -131,8 +132,9 @@ export function pump(context: StrongContext, key: string): void {
   // A client that waits has its turn between two changes of this member (`followOwn`).
   if (queue?.waiting.length && context.strong.ended.some(({ run }) => run.key === key && run.work.kind === 'update'))
     return
-  context.strong = strongWith(context.strong, { waiting: waiting.filter(each => each !== next) })
-  begin(context, next)
+  const held = next.work.kind === 'claim' ? [{ ...next, work: { ...next.work, isHeld: true } }] : []
+  context.strong = strongWith(context.strong, { waiting: [...held, ...waiting.filter(each => each !== next)] })
+  if (held.length === 0) begin(context, next)
 }
 
 /** `tried` is how far the operation came through a leader. */

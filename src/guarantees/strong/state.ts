@@ -114,6 +114,8 @@ export type StrongWork =
   | StrongRequest
   | RoundWork
   | BatchWork
+  /** Keeps other operations from starting once it is held. It never runs (`direct.ts`). */
+  | { readonly kind: 'claim'; readonly isHeld: boolean }
   /** Carries a register over to the next members, by a read in the joint epoch. */
   | { readonly kind: 'transfer' }
   /** Starts a joint epoch with the same members, so that this member catches up. */

@@ -10,19 +10,12 @@ import type { Clock } from '../../store/platform'
 import { versionsOf } from '../../store/versions'
 import type { Lanes } from '../hooks'
 import type { RoomServerOptions } from '../options'
+import type { Registration } from '../registration'
 import type { RoomDisk } from '../room-disk'
 import type { RoomSession } from '../saved-storage'
 import { type Content, contentAfter, contentOf, openCopy } from './content'
 import { type Delivery, delivery, laneOf, type NamedFeed, positionIn } from './delivery'
 import { feedPrefix, openJournal } from './journal'
-
-/** Keeps a room among the due ones. */
-export interface Registration {
-  /** Resolves once it is saved. */
-  readonly saved: Promise<void>
-  /** Call it when the room has closed. The entry stays if the room's feeds are behind. */
-  readonly end: (isBehind: boolean) => void
-}
 
 /** What the feeds of all rooms share. */
 export interface FeedsHost {

@@ -17,6 +17,8 @@ export interface Grant {
   readonly forward: boolean
   /** Absent unless the peer receives no deleted text. */
   readonly history?: false
+  /** The actions that the peer can call. Absent if it can call none. */
+  readonly actions?: true | readonly string[]
   readonly user?: Json
 }
 
@@ -40,9 +42,10 @@ export function grantOf(permissions: Permissions): Grant {
   return withOptional(grant, permissions)
 }
 
-const withOptional = (grant: Grant, { history, user }: Permissions): Grant => ({
+const withOptional = (grant: Grant, { history, actions, user }: Permissions): Grant => ({
   ...grant,
   ...(history === false && { history }),
+  ...(actions && { actions }),
   ...(user !== undefined && { user: user as Json }),
 })
 
@@ -130,6 +133,12 @@ export interface Permissions {
   readonly write?: boolean | readonly string[]
   /** The strong and quorum fields that the peer can change. List all readable fields of a group, or none. Default: none. */
   readonly strong?: boolean | readonly string[]
+  /**
+   * The actions that the peer can call. Default: none.
+   *
+   * @see docs/actions.md#permissions
+   */
+  readonly actions?: boolean | readonly string[]
   /** True if the peer can add and remove members, and connect under a member's name. Default: false. */
   readonly members?: boolean
   /**

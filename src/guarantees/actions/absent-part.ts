@@ -1,0 +1,25 @@
+/** The part that answers calls in a store without actions. */
+
+import { send } from '../../node/effects'
+import type { Part } from '../../node/part'
+import { isFollowUp } from './ids'
+import { type ActionsMessage, actionsCodec, type CallsMessage, doubt, failure } from './messages'
+
+const reason = 'The server has no actions. Pass the option actions to rooms or open.'
+
+export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
+  return {
+    name: 'actions',
+    initial: { hadActions: false },
+    codec: actionsCodec,
+    start(context) {
+      context.hadActions = true
+    },
+    message(context, from, { ask }) {
+      // With records of actions, the call may have run before. One that can wait is left to a server that has them again.
+      if (ask === undefined || isFollowUp(ask.operation) || (context.hadActions && ask.isQueued)) return
+      const answers = [{ operation: ask.operation, ...(context.hadActions ? doubt : failure)(reason) }]
+      send<CallsMessage>(context, from, { to: 'calls', answers, dots: undefined, handed: undefined })
+    },
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Runs the waiting calls and the due follow-ups as one batch. One storage write holds its edits, results and follow-ups.
+ *
+ * One batch is in flight at a time. The calls that arrive during its write form the next one.
+ */
+
+import { show } from '../../core/base/error'
+import { emptyContext } from '../../core/clock/causal-context'
+import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
+import { send } from '../../node/effects'
+import { isAlone, votersOf } from '../../node/members'
+import { classes } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import type { Mutable } from '../../node/part'
+import { abstains } from '../membership/operations'
+import { releaseRegisters } from '../strong/direct'
+import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation, withOutgoing } from './follow-ups'
+import { isFollowUp } from './ids'
+import { type Ask, bytesIn, type CallsMessage, doubt, failure, type Result, valueBytesMax } from './messages'
+import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
+import { type Draft, draftOf, runAction } from './run'
+import { withoutFirst } from './schedule'
+import { publishStaged, writeStaged } from './staging'
+import type { ActionsContext, ActionsSettings, ActionsState, CallerRights, Reply, Staged } from './state'
+import { takeCall } from './waiting'
+
+/** A batch holds at most so many calls, and as many follow-ups. That bounds how long it blocks the process. */
+const batchMax = 500
+/** A message holds at most so many results, so it stays below the limit of a connection. */
+const answersMax = 32
+
+interface Batch {
+  readonly context: ActionsContext
+  readonly settings: ActionsSettings
+  readonly draft: Draft
+  readonly results: Mutable<Results>
+  readonly followUps: Mutable<FollowUps>
+  readonly pause: string | undefined
+}
+
+/** Returns why this store cannot run actions now. */
+export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>): string | undefined {
+  if (context.outbox.role !== 'authority' || (votersOf(context.members).length > 0 && !isAlone(context)))
+    return 'The server is not the only member, so it cannot run actions.'
+  return abstains(context as ActionsContext, 1) ? `The server has stopped running actions. ${context.voting.lost.get(context.self)}` : undefined // biome-ignore format: one line
+}
+
+/** The caller holds all registers, unless the store is paused. */
+export function runBatch(context: ActionsContext, settings: ActionsSettings): void {
+  const { token } = context
+  const state: Mutable<ActionsState> = { ...context.actions }
+  const [results, followUps, pause] = [{ ...state.results }, { ...state.followUps }, pauseOf(context)]
+  const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
+  const ended = pause === undefined ? runFollowUps(batch, state) : []
+  const replies = new Map<string, Reply>()
+  for (let left = batchMax; left > 0; left--) {
+    const { from, ask } = takeCall(state) ?? {}
+    if (from === undefined || ask === undefined) break
+    const rights = settings.rightsOf(from)
+    const reply = replies.get(from) ?? { answers: [], hasEdits: false }
+    const result = rights && answer(batch, rights, ask, reply)
+    if (result === undefined) continue
+    reply.answers.push({ operation: ask.operation, kind: result.kind, value: result.value })
+    replies.set(from, reply)
+  }
+  forgetExpired(results, context.moment.wallMs)
+  state.results = saveResults(context, results)
+  state.followUps = followUps
+  const { replicas, deltas, registers } = batch.draft
+  if (context.token > token) for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of]) // biome-ignore format: one line
+  releaseRegisters(context, settings.keys, registers)
+  const staged: Staged = { token: context.token, deltas, replies, ended }
+  context.actions = { ...state, staged }
+  if (staged.token <= context.saved) publish(context, settings, staged)
+}
+
+/** Runs an action, and schedules its follow-ups. */
+function run(batch: Batch, invocation: Invocation, user: Ask['user'], isLimited: boolean, reply?: Reply): Result {
+  const { context, settings, draft, followUps } = batch
+  const { result, planned, hasEdits } = runAction(context, settings, draft, invocation, user, isLimited)
+  for (const each of planned) addFollowUp(context, followUps, each)
+  if (reply !== undefined) reply.hasEdits ||= hasEdits
+  return result
+}
+
+/** Ends the follow-ups that other rooms have answered, and returns them. Then it starts those that are due. */
+function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly FollowUp[] {
+  const { context, followUps } = batch
+  const [ended, outgoing]: [FollowUp[], FollowUp[]] = [[], []]
+  const answered: [FollowUp, Result][] = []
+  champEach(state.answered, (result, operation) => {
+    const followUp = champGet(followUps.outgoing, operation)
+    if (followUp !== undefined) answered.push([followUp, result])
+  })
+  state.answered = emptyChamp()
+  // Those that this batch schedules wait for the next one, so that no other room hears of them before they are saved.
+  const due: FollowUp[] = []
+  while (due.length < batchMax && followUps.scheduled && followUps.scheduled.atMs <= context.moment.wallMs) {
+    due.push(followUps.scheduled.item)
+    followUps.scheduled = withoutFirst(followUps.scheduled)
+  }
+  for (const [followUp, result] of answered.sort(([a], [b]) => a.order - b.order)) {
+    finish(batch, followUp, result)
+    ended.push(followUp)
+  }
+  for (const followUp of due)
+    if (followUp.room === undefined) finish(batch, followUp, run(batch, followUp, followUp.user, false))
+    else outgoing.push(followUp)
+  followUps.outgoing = withOutgoing(followUps, outgoing, []).outgoing
+  return ended
+}
+
+/** Nobody waits for a follow-up, so a failure that `orElse` does not handle goes to `onError`. */
+function finish(batch: Batch, followUp: FollowUp, result: Result): void {
+  const { action, orElse, room, user } = followUp
+  endFollowUp(batch.context, batch.followUps, followUp)
+  const isHandled = result.kind === 'failed' && orElse !== undefined
+  const { kind, value } = isHandled ? run(batch, orElse, user, false) : result
+  if (kind === 'ok') return
+  const what = isHandled
+    ? `${orElse.action}, the orElse of ${action},`
+    : `${action}${room ? ` in the room ${room}` : ''}`
+  const how = kind === 'failed' ? 'has failed' : 'has an unknown outcome'
+  batch.context.effects.push({ kind: 'error', text: `Actions: the follow-up ${what} ${how}. ${value}` })
+}
+
+const mayCall = ({ actions }: CallerRights, action: string): boolean => actions === true || actions.includes(action)
+
+/** Returns the result of a call, and runs it if it is new. Returns undefined if the caller has to ask again. */
+function answer(batch: Batch, rights: CallerRights, ask: Ask, reply: Reply): Result | undefined {
+  const { context, settings, results, followUps, pause } = batch
+  const { operation, action, mode } = ask
+  const { owner, read, isTrusted } = rights
+  if (!isTrusted && isFollowUp(operation)) return failure('Only the server can make follow-ups.')
+  const known = findResult(results, operation, context.moment.wallMs)
+  if (known !== undefined) return 'result' in known ? shownTo(rights, known) : known
+  if (mode === 'look') return doubt('The server has no result of this call. It has not run yet, or was never sent.')
+  if (pause !== undefined && ask.isQueued) return undefined
+  const isFull = !isTrusted && results.bytes + followUps.bytes > settings.replicated.limits.storeBytesMax / 2
+  const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
+  const user = isTrusted ? (ask.user ?? rights.user) : rights.user
+  const result = problem === undefined ? run(batch, ask, user, !isTrusted, reply) : failure(problem)
+  // Peers that cannot run anything must not fill the memory.
+  const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
+  if (!isStranger || hasCaller(results, operation)) keepResult(results, operation, { result, action, owner, read })
+  return result
+}
+
+const withdrawn = 'The call did not reach the server before its caller stopped waiting.'
+const noMemory =
+  'The results and follow-ups of actions take half of the memory of this store. Raise limits.storeBytesMax on the server.'
+
+function problemOf(rights: CallerRights, { action, args, user }: Ask): string | undefined {
+  if (!mayCall(rights, action))
+    return `There is no permission to call ${show(action)}. List it under actions in the result of authorize.`
+  if (user !== undefined && !rights.isTrusted) return 'Only the server can name the user of a call.'
+  return bytesIn(args) > valueBytesMax ? `The arguments have more than ${valueBytesMax} bytes.` : undefined
+}
+
+/** A result is for the user who got it first, and only while that user has the same permissions. */
+function shownTo(rights: CallerRights, { result, action, owner, read }: KeptResult): Result {
+  const mayRead = rights.read === undefined || read?.every(field => rights.read?.includes(field)) === true
+  const isSame = rights.owner === owner && mayRead && (result.kind !== 'ok' || mayCall(rights, action))
+  if (isSame || rights.isTrusted || result.kind === 'unknown') return result
+  const why = 'for another user, or with permissions that this one has lost'
+  return result.kind === 'ok'
+    ? doubt(`The call has run ${why}, so its result is hidden. Do not repeat it.`)
+    : failure(`The call has failed ${why}.`)
+}
+
+/** Makes a batch visible, once it is saved. */
+export function publish(context: ActionsContext, settings: ActionsSettings, { deltas, replies, ended }: Staged): void {
+  for (const of of classes) if (deltas[of] !== undefined) publishStaged(context, settings.replicated[of], deltas[of])
+  const all = { eventual: deltas.eventual?.seen ?? emptyContext(), causal: deltas.causal?.seen ?? emptyContext() }
+  for (const [peer, { answers, hasEdits }] of replies)
+    for (let from = 0; from < answers.length; from += answersMax) {
+      const [some, dots] = [answers.slice(from, from + answersMax), hasEdits ? all : undefined]
+      send<CallsMessage>(context, peer, { to: 'calls', answers: some, dots, handed: undefined })
+    }
+  const { actions } = context
+  context.actions = { ...actions, staged: undefined, followUps: withOutgoing(actions.followUps, [], ended) }
+}

@@ -1,0 +1,295 @@
+/**
+ * The part that makes calls: it saves the queued ones, sends all of them behind earlier changes, and repeats them until they have a
+ * result. The server recognizes a repeated call by its id.
+ *
+ * A tab without the storage hands its queued calls to the other tabs, so that they survive its reload.
+ */
+
+import type { OperationId } from '../../core/base/operation-id'
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
+import { champEntries, champGet, emptyChamp } from '../../core/collections/champ'
+import { cancelTimer, send, setTimer } from '../../node/effects'
+import { classes } from '../../node/node-message'
+import type { NodeOptions } from '../../node/node-state'
+import { savedOf, shownOf } from '../../node/outbox/context'
+import { knownBy, unsentDots } from '../../node/outbox/queries'
+import type { Part, StepContext } from '../../node/part'
+import {
+  acknowledgeSaved,
+  addAck,
+  addEntry,
+  type Call,
+  type CallsContext,
+  dropOldResults,
+  type Entry,
+  entriesFrom,
+  entryOf,
+  isDurable,
+  loadCalls,
+  noCalls,
+  removeEntry,
+  setEntry,
+  storeEntry,
+  type WithCalls,
+} from './calls'
+import {
+  type ActionsMessage,
+  type Answer,
+  type Ask,
+  type CallsMessage,
+  callsCodec,
+  failure,
+  type Result,
+  windowWeight,
+} from './messages'
+import { routeOf } from './route'
+
+/** `to` adds the part to a node that has not made a call yet. */
+export type CallsRequest = { readonly to?: 'calls' } & (
+  | { readonly kind: 'call'; readonly call: Call }
+  /** The calls of the node that this one replaces. */
+  | { readonly kind: 'adopt'; readonly calls: readonly Call[] }
+  /** Ends a call that is not queued. It fails with the reason if no server can have it. */
+  | { readonly kind: 'withdraw'; readonly operation: OperationId; readonly reason: string }
+  /** Acknowledges the result of a follow-up. */
+  | { readonly kind: 'acknowledge'; readonly operation: OperationId }
+  | { readonly kind: 'flush' }
+)
+
+type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early']
+
+/** Calls without a result are sent again after this time, which doubles up to three times. */
+const resendMs = 4000
+/** An acknowledgement waits this long for a call to travel with. */
+const ackMs = 1000
+/** A result waits at most this long for its edits, which a store with an older schema may never apply. */
+const earlyMs = 2000
+
+/** Gives a step its own copy of the calls. */
+function draft(context: StepContext & WithCalls): CallsContext {
+  context.calls = { ...context.calls }
+  return context
+}
+
+export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, CallsRequest, CallsTimer> {
+  return {
+    name: 'calls',
+    requests: ['call', 'adopt', 'withdraw', 'acknowledge', 'flush'],
+    initial: { calls: noCalls() },
+    codec: callsCodec,
+    start: (context, event) => loadCalls(draft(context), event),
+    request: (context, { request: asked }) => request(draft(context), options, asked),
+    message: (context, from, message) => receive(draft(context), options, from, message),
+    timer: (context, [, name]) => timerOut(draft(context), options, name),
+    connected: (context, { peer }) => forget(draft(context), peer),
+    disconnected: (context, peer) => forget(draft(context), peer),
+    followUp(context) {
+      const { unfinished, end, acks, server } = context.calls
+      if (unfinished === end && (acks.size === 0 || server !== undefined)) return false
+      const { length } = context.local
+      advance(draft(context), options)
+      return context.local.length > length
+    },
+    handOver: ({ calls }) => [{ to: 'calls', kind: 'adopt', calls: [...entriesFrom(calls, calls.oldest)] }],
+  }
+}
+
+function request(context: CallsContext, options: NodeOptions, asked: CallsRequest): void {
+  if (asked.kind === 'adopt') for (const call of asked.calls) take(context, options, call)
+  else if (asked.kind === 'call') {
+    take(context, options, asked.call)
+    dropOldResults(context)
+  } else if (asked.kind === 'withdraw') {
+    const entry = entryOf(context.calls, asked.operation)
+    if (entry === undefined || entry.result !== undefined || entry.ask.isQueued) return
+    if (!entry.isSent || entry.ask.mode === 'look') finish(context, options, entry, failure(asked.reason))
+    else setEntry(context, { ...entry, ask: { ...entry.ask, mode: 'withdraw', args: undefined } })
+  } else {
+    if (asked.kind === 'acknowledge') addAck(context.calls, asked.operation)
+    sendToServer(context, undefined)
+  }
+}
+
+/** Adds a call, unless this store has it already. An `unknown` result is asked for again. */
+function take(context: CallsContext, options: NodeOptions, call: Call): void {
+  const known = entryOf(context.calls, call.ask.operation)
+  const isOpen = known?.result === undefined
+  const isBetter = isOpen ? known?.ask.mode === 'look' && call.ask.mode !== 'look' : known.result?.kind === 'unknown'
+  if (known === undefined || isBetter) {
+    if (known !== undefined) removeEntry(context, known)
+    addEntry(context, call)
+  } else if (isOpen && call.result !== undefined) finish(context, options, known, call.result)
+  else if (isOpen && call.ask.mode === 'run' && known.ask.mode === 'withdraw')
+    setEntry(context, { ...known, ask: { ...call.ask, isQueued: false } })
+}
+
+const tabsOf = ({ outbox }: StepContext): readonly string[] =>
+  outbox.role === 'follower' ? [...outbox.contacts].flatMap(([name, { event }]) => (event.isTab ? [name] : [])) : []
+
+function tell(context: CallsContext, tab: string, { ask, result }: Entry): void {
+  const answers = result === undefined ? [] : [{ operation: ask.operation, ...result }]
+  send<CallsMessage>(context, tab, { to: 'calls', answers, dots: undefined, handed: result ? undefined : ask })
+}
+
+function finish(context: CallsContext, options: NodeOptions, entry: Entry, result: Result): void {
+  const { calls } = context
+  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
+  const finished = { ...entry, ask: { ...entry.ask, args: undefined }, after: undefined, result }
+  if (isDurable(entry) && !options.isVolatile) storeEntry(context, finished)
+  else setEntry(context, finished)
+  if (entry.isShared && isDurable(entry) && result.kind !== 'unknown')
+    for (const tab of tabsOf(context)) tell(context, tab, finished)
+}
+
+function takeAnswers(context: CallsContext, options: NodeOptions, answers: readonly Answer[]): void {
+  for (const { operation, kind, value } of answers) {
+    const entry = entryOf(context.calls, operation)
+    const isNews = entry?.result === undefined || (entry.result.kind === 'unknown' && kind !== 'unknown')
+    if (entry !== undefined && isNews) finish(context, options, entry, { kind, value })
+  }
+}
+
+function receive(context: CallsContext, options: NodeOptions, from: string, message: CallsMessage): void {
+  const { calls } = context
+  if (from === calls.server) {
+    calls.resends = undefined
+    if (calls.early.length === 0 && hasEdits(context, message)) takeAnswers(context, options, message.answers)
+    else if (calls.unfinished < calls.end && calls.early.length < earlyMax) {
+      if (calls.early.length === 0) setTimer(context, ['calls', 'early'], earlyMs)
+      calls.early = [...calls.early, message]
+    }
+  } else if (context.outbox.contacts.get(from)?.event.isTab) {
+    takeAnswers(context, options, message.answers)
+    if (message.handed !== undefined) receiveHanded(context, options, from, message.handed)
+  }
+}
+
+/** More than a server sends for one window. */
+const earlyMax = 2048
+
+const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
+  dots === undefined || classes.every(of => contextLeq(dots[of], shownOf(context, of).seen))
+
+/** The tab with the storage keeps a queued call. Any tab answers a question about a call that it has. */
+function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: Ask): void {
+  const known = entryOf(context.calls, ask.operation)
+  const call = { ask, timeMs: context.moment.wallMs, isShared: true, isSent: true, result: undefined }
+  if (known?.result !== undefined && known.result.kind !== 'unknown') tell(context, tab, known)
+  else if (ask.mode !== 'look') {
+    if (ask.isQueued && (!options.isVolatile || known !== undefined)) take(context, options, call)
+  } else if (known !== undefined && known.result === undefined && isDurable(known)) {
+    setEntry(context, { ...known, isShared: true })
+    tell(context, tab, known)
+  }
+}
+
+function forget({ calls }: CallsContext, peer: string): void {
+  if (calls.server === peer) calls.server = undefined
+  if (calls.unhanded.has(peer)) calls.unhanded = new Map([...calls.unhanded].filter(([name]) => name !== peer))
+}
+
+function timerOut(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
+  const { calls } = context
+  if (name === 'ack') sendToServer(context, undefined)
+  else if (name === 'early')
+    for (const { answers } of takeEarly(context, calls.early.length)) takeAnswers(context, options, answers) // biome-ignore format: one line
+  else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
+  else {
+    calls.resends = (calls.resends ?? 0) + 1
+    setTimer(context, ['calls', 'resend'], resendMs << Math.min(3, calls.resends))
+    if (!context.outbox.contacts.get(calls.server)?.isSlow) rewind(context)
+  }
+}
+
+function takeEarly({ calls }: CallsContext, count: number): readonly CallsMessage[] {
+  const { early } = calls
+  calls.early = early.slice(count)
+  return early.slice(0, count)
+}
+
+function rewind({ calls }: CallsContext): void {
+  calls.unsent = calls.unfinished
+  calls.sentWeight = 0
+}
+
+function sendToServer(context: CallsContext, ask: Ask | undefined): void {
+  const { calls } = context
+  if (calls.server === undefined || (ask === undefined && calls.acks.size === 0)) return
+  const acks = Array.from(champEntries(calls.acks), ([, operation]) => operation)
+  calls.acks = emptyChamp()
+  send<ActionsMessage>(context, calls.server, { to: 'actions', ask, acks })
+}
+
+/** Does all that the state allows now. */
+function advance(context: CallsContext, options: NodeOptions): void {
+  const { calls } = context
+  const { acks } = calls
+  const { server } = routeOf(context)
+  const isNewServer = server !== calls.server
+  if (isNewServer) {
+    rewind(context)
+    calls.server = server
+    calls.resends = undefined
+  }
+  const waits = calls.early.findIndex(message => !hasEdits(context, message))
+  if (waits !== 0 && calls.early.length > 0) {
+    for (const { answers } of takeEarly(context, waits < 0 ? calls.early.length : waits)) takeAnswers(context, options, answers) // biome-ignore format: one line
+    if (waits < 0) cancelTimer(context, ['calls', 'early'])
+  }
+  if (!options.isVolatile) storeCalls(context)
+  acknowledgeSaved(context)
+  for (const tab of tabsOf(context)) handCalls(context, options, tab)
+  if (server !== undefined) sendCalls(context, options)
+  if (calls.acks.size > 0 && (acks.size === 0 || isNewServer)) setTimer(context, ['calls', 'ack'], ackMs)
+}
+
+/** A call is saved after the changes before it, so no crash leaves it without them. */
+function storeCalls(context: CallsContext): void {
+  const { calls } = context
+  for (; calls.unstored < calls.end; calls.unstored++) {
+    const entry = champGet(calls.entries, calls.unstored)
+    if (entry === undefined || !isDurable(entry) || entry.token !== undefined) continue
+    const { after } = entry
+    const isSaved = (of: 'eventual' | 'causal'): boolean =>
+      !after || contextsDisjoint(after[of], subtractContexts(shownOf(context, of).seen, savedOf(context, of)))
+    if (!classes.every(isSaved)) return
+    storeEntry(context, entry)
+  }
+}
+
+/** Returns true if some change before a call has reached neither the server nor, if one is named, this tab. */
+function isBehindChanges(context: CallsContext, options: NodeOptions, { after }: Entry, tab?: string): boolean {
+  return classes.some(of => {
+    if (after === undefined || !context.outbox[of].follower?.hasPending) return false
+    const dots = tab === undefined ? after[of] : subtractContexts(after[of], knownBy(context as never, of, tab))
+    return !contextsDisjoint(dots, unsentDots(context as never, options, of))
+  })
+}
+
+function handCalls(context: CallsContext, options: NodeOptions, tab: string): void {
+  const { calls } = context
+  let position = Math.max(calls.unhanded.get(tab) ?? 0, calls.unfinished)
+  for (; position < calls.end; position++) {
+    const entry = champGet(calls.entries, position)
+    if (entry === undefined || entry.result !== undefined) continue
+    if (entry.ask.mode !== 'look' && !(options.isVolatile && entry.isShared && isDurable(entry))) continue
+    if (entry.ask.mode !== 'look' && isBehindChanges(context, options, entry, tab)) break
+    tell(context, tab, entry)
+  }
+  if (position !== calls.unhanded.get(tab)) calls.unhanded = new Map(calls.unhanded).set(tab, position)
+}
+
+function sendCalls(context: CallsContext, options: NodeOptions): void {
+  const { calls } = context
+  for (; calls.unsent < calls.end && calls.sentWeight < windowWeight; calls.unsent++) {
+    const entry = champGet(calls.entries, calls.unsent)
+    if (entry === undefined || entry.result !== undefined) continue
+    if (entry.ask.mode === 'run' && isBehindChanges(context, options, entry)) break
+    if (!entry.isSent) setEntry(context, { ...entry, isSent: true })
+    calls.sentWeight += entry.weight
+    sendToServer(context, entry.ask)
+  }
+  if (calls.sentWeight === 0 || calls.resends !== undefined) return
+  calls.resends = 0
+  setTimer(context, ['calls', 'resend'], resendMs)
+}

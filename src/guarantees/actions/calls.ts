@@ -1,0 +1,177 @@
+/** The calls of a store, in the order in which it made them, and the records of those that survive a reload. */
+
+import { type OperationId, operationIdParts } from '../../core/base/operation-id'
+import { emptyContext } from '../../core/clock/causal-context'
+import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import { persist } from '../../node/effects'
+import type { NodeStart } from '../../node/node-event'
+import type { DataClass } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import type { Mutable, StepContext } from '../../node/part'
+import { flag, number, optional, recordOf } from '../../node/wire/formats'
+import { isFollowUp } from './ids'
+import { type Ask, askFormat, type CallsMessage, type Dots, type Result, resultFormat, weightOf } from './messages'
+import { encodeRecord, readRecords } from './records'
+
+/** A call, as one node passes it to the next. */
+export interface Call {
+  readonly ask: Ask
+  readonly timeMs: number
+  /** True if another store may still need its result, so that this one never acknowledges it. */
+  readonly isShared: boolean
+  /** True if a server may have received it. */
+  readonly isSent: boolean
+  readonly result: Result | undefined
+}
+
+export interface Entry extends Call {
+  readonly position: number
+  /** The changes that were made before it. */
+  readonly after: Dots | undefined
+  /** The token of the last write of its record. Undefined if it has none. */
+  readonly token: number | undefined
+  readonly weight: number
+}
+
+/** Each position is that of the first entry for which something is still to do. Removed entries leave gaps. */
+export interface Calls {
+  readonly entries: Champ<number, Entry>
+  readonly positions: Champ<string, number>
+  readonly oldest: number
+  /** Those before it have their result, on disk too. */
+  readonly unfinished: number
+  readonly unstored: number
+  readonly unsent: number
+  /** For each connected tab, the first entry that it has not been offered. */
+  readonly unhanded: ReadonlyMap<string, number>
+  readonly end: number
+  /** The server that the entries before `unsent` were sent to. */
+  readonly server: string | undefined
+  /** The weight of those without a result. */
+  readonly sentWeight: number
+  /** How often they were sent again since the last result. Undefined while that timer is not set. */
+  readonly resends: number | undefined
+  /** The acknowledgements to send, by caller. */
+  readonly acks: Champ<string, OperationId>
+  /** The results that wait for their edits to arrive. */
+  readonly early: readonly CallsMessage[]
+}
+
+/** What the part adds to the state of a node. */
+export interface WithCalls {
+  calls: Calls
+}
+
+/** A step with its own copy of the calls, which it changes in place. */
+export type CallsContext = StepContext & { calls: Mutable<Calls> }
+
+export const noCalls = (): Calls => ({
+  entries: emptyChamp(),
+  positions: emptyChamp(),
+  oldest: 0,
+  unfinished: 0,
+  unstored: 0,
+  unsent: 0,
+  unhanded: new Map(),
+  end: 0,
+  server: undefined,
+  sentWeight: 0,
+  resends: undefined,
+  acks: emptyChamp(),
+  early: [],
+})
+
+/** A store keeps the results of its latest calls. */
+const finishedMax = 1000
+const prefix = 'calls/'
+
+interface Stored extends Omit<Call, 'isSent'> {
+  readonly position: number
+}
+
+const format = /* @__PURE__ */ recordOf<Stored>({
+  ask: askFormat,
+  timeMs: number,
+  isShared: flag,
+  result: optional(resultFormat),
+  position: number,
+})
+
+export function entryOf({ entries, positions }: Calls, operation: string): Entry | undefined {
+  const position = champGet(positions, operation)
+  return position === undefined ? undefined : champGet(entries, position)
+}
+
+/** Returns the entries from a position on. */
+export function* entriesFrom({ entries, end }: Calls, from: number): Generator<Entry> {
+  for (let position = from; position < end; position++) {
+    const entry = champGet(entries, position)
+    if (entry !== undefined) yield entry
+  }
+}
+
+/** A follow-up has its record in the room that scheduled it. */
+export const isDurable = ({ ask }: Call): boolean => ask.isQueued && !isFollowUp(ask.operation)
+
+export function setEntry({ calls }: CallsContext, entry: Entry): void {
+  calls.entries = champSet(calls.entries, entry.position, entry)
+}
+
+/** Writes the record of an entry, and keeps the entry. */
+export function storeEntry(context: CallsContext, entry: Entry): void {
+  setEntry(context, { ...entry, token: persist(context, prefix + entry.ask.operation, encodeRecord(format, entry)) })
+}
+
+function changesOf(node: Pick<NodeState, 'outbox' | DataClass>): Dots {
+  const dotsOf = (of: DataClass) => node.outbox[of].follower?.outbox.dots ?? emptyContext()
+  return { eventual: dotsOf('eventual'), causal: dotsOf('causal') }
+}
+
+/** Appends a call, behind the changes that the store has now. */
+export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): void {
+  const { ask, timeMs, isShared, isSent, result } = call
+  const after = result === undefined ? changesOf(context) : undefined
+  setEntry(context, { ask, timeMs, isShared, isSent, result, position, after, token, weight: weightOf(ask) })
+  context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
+  context.calls.end = position + 1
+}
+
+export function removeEntry(context: CallsContext, entry: Entry): void {
+  const { calls } = context
+  if (entry.token !== undefined) persist(context, prefix + entry.ask.operation, undefined)
+  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
+  calls.entries = champDelete(calls.entries, entry.position)
+  calls.positions = champDelete(calls.positions, entry.ask.operation as string)
+}
+
+/** Call it only for a new call of the application, whose earlier promises have then seen their results. */
+export function dropOldResults(context: CallsContext): void {
+  const { calls } = context
+  for (; calls.unfinished - calls.oldest > finishedMax; calls.oldest++) {
+    const entry = champGet(calls.entries, calls.oldest)
+    if (entry !== undefined) removeEntry(context, entry)
+  }
+}
+
+/** Acknowledges the results that no crash of this store can take back. */
+export function acknowledgeSaved({ calls, saved }: CallsContext): void {
+  for (; calls.unfinished < calls.end; calls.unfinished++) {
+    const entry = champGet(calls.entries, calls.unfinished)
+    if (entry === undefined) continue
+    if (entry.result === undefined || (entry.token ?? 0) > saved) return
+    if (!entry.isShared) addAck(calls, entry.ask.operation)
+  }
+}
+
+export function addAck(calls: Mutable<Calls>, operation: OperationId): void {
+  calls.acks = champSet(calls.acks, operationIdParts(operation).replica, operation)
+}
+
+export function loadCalls(context: CallsContext, start: NodeStart): void {
+  const found = readRecords(context, start, prefix, format)
+  for (const [name, stored] of found) if (stored === undefined) persist(context, prefix + name, undefined)
+  const all = found.flatMap(([, stored]) => stored ?? []).sort((a, b) => a.position - b.position)
+  const first = all[0]?.position ?? 0
+  Object.assign(context.calls, { oldest: first, unfinished: first, unstored: first, unsent: first, end: first })
+  for (const stored of all) addEntry(context, { ...stored, isSent: true }, Math.max(stored.position, context.calls.end), 0) // biome-ignore format: one line
+}

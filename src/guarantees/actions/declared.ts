@@ -1,0 +1,19 @@
+/** Actions as the option `actions` receives them. This file has types only. */
+
+import type { OwnPart } from '../../node/node'
+import type { StandardSchema } from '../../types/schema'
+
+/** An action, as `action` returns it. */
+export interface Action<Context = never, Args = unknown, Result = unknown> {
+  readonly schema: StandardSchema & { readonly '~standard': { readonly types?: { readonly input: Args } | undefined } }
+  readonly run: (context: Context, args: never) => Result
+}
+
+/** The actions of a schema, for the option `actions` of `rooms` and `open`. */
+export interface Actions<ByName = { readonly [name: string]: Action }> {
+  readonly byName: ByName
+  /** @internal */
+  readonly code: { readonly isLoaded: () => boolean; readonly load: () => Promise<void> }
+  /** Returns what makes the part of one node instance. @internal */
+  readonly serve: (instance: object) => OwnPart
+}

@@ -1,0 +1,104 @@
+/** The follow-ups that actions have scheduled with `later`. Each is a record until it has run, here or in another room. */
+
+import type { OperationId } from '../../core/base/operation-id'
+import type { Json } from '../../core/codec/value'
+import { type Champ, champDelete, champSet, emptyChamp } from '../../core/collections/champ'
+import { persist } from '../../node/effects'
+import type { NodeStart } from '../../node/node-event'
+import type { Mutable, StepContext } from '../../node/part'
+import { number, optional, recordOf } from '../../node/wire/formats'
+import { followUpId, isCallId } from './ids'
+import { json, text } from './messages'
+import { encodeRecord, readRecords } from './records'
+import { type Schedule, withItem } from './schedule'
+
+/** An action with its arguments. */
+export interface Invocation {
+  readonly action: string
+  readonly args: Json | undefined
+}
+
+/** What `later` has asked for. */
+export interface Planned extends Invocation {
+  readonly atMs: number
+  readonly user: Json | undefined
+  /** Undefined for the own room. */
+  readonly room: string | undefined
+  readonly orElse: Invocation | undefined
+}
+
+interface Stored extends Planned {
+  /** Keeps follow-ups with the same time in the order in which they were scheduled. */
+  readonly order: number
+}
+
+export interface FollowUp extends Stored {
+  readonly operation: OperationId
+  readonly bytes: number
+}
+
+export interface FollowUps {
+  readonly scheduled: Schedule<FollowUp>
+  /** Those for other rooms that are due, until their end is saved. */
+  readonly outgoing: Champ<string, FollowUp>
+  /** The next `order`. */
+  readonly count: number
+  /** The approximate memory of all this. */
+  readonly bytes: number
+}
+
+type Draft = Mutable<FollowUps>
+
+export const noFollowUps = (): FollowUps => ({ scheduled: undefined, outgoing: emptyChamp(), count: 0, bytes: 0 })
+
+export const followUpPrefix = 'actions/later/'
+
+const format = /* @__PURE__ */ recordOf<Stored>({
+  action: text,
+  args: json,
+  atMs: number,
+  order: number,
+  user: json,
+  room: optional(text),
+  orElse: optional(recordOf<Invocation>({ action: text, args: json })),
+})
+
+function add(draft: Draft, operation: OperationId, stored: Stored, recordBytes: number): void {
+  const bytes = 300 + 2 * recordBytes
+  draft.scheduled = withItem(draft.scheduled, { ...stored, operation, bytes }, stored.atMs, stored.order)
+  draft.count = Math.max(draft.count, stored.order + 1)
+  draft.bytes += bytes
+}
+
+/** Schedules a follow-up, and writes its record. */
+export function addFollowUp(context: StepContext, draft: Draft, planned: Planned): void {
+  const operation = followUpId(context.life, draft.count, planned.atMs)
+  const stored = { ...planned, order: draft.count }
+  const record = encodeRecord(format, stored)
+  persist(context, followUpPrefix + operation, record)
+  add(draft, operation, stored, record.length)
+}
+
+/** Deletes the record of a follow-up that is no longer scheduled. */
+export function endFollowUp(context: StepContext, draft: Draft, { operation, bytes }: FollowUp): void {
+  persist(context, followUpPrefix + operation, undefined)
+  draft.bytes -= bytes
+}
+
+export function withOutgoing(followUps: FollowUps, added: readonly FollowUp[], ended: readonly FollowUp[]): FollowUps {
+  let { outgoing } = followUps
+  for (const each of added) outgoing = champSet(outgoing, each.operation, each)
+  for (const each of ended) outgoing = champDelete(outgoing, each.operation)
+  return { ...followUps, outgoing }
+}
+
+export function loadFollowUps(context: StepContext, start: NodeStart): FollowUps {
+  const draft: Draft = noFollowUps()
+  for (const [operation, stored, bytes] of readRecords(context, start, followUpPrefix, format))
+    if (stored !== undefined && isCallId(operation)) add(draft, operation, stored, bytes)
+    else {
+      context.effects.push({ kind: 'error', text: `Actions: the follow-up ${operation} is damaged, and cannot run.` })
+      persist(context, followUpPrefix + operation, undefined)
+    }
+  return draft
+}

@@ -1,0 +1,181 @@
+/** Makes the calls of a store and waits for their results. A store loads this for its first call, or the first that it receives. */
+
+import { invariant, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import { type OperationId, operationId } from '../../core/base/operation-id'
+import { failed, type Outcome, unknown } from '../../core/base/outcome'
+import type { Json } from '../../core/codec/value'
+import type { NodeOptions } from '../../node/node-state'
+import type { Part } from '../../node/part'
+import type { StoreContext } from '../../store/context'
+import { newName } from '../../store/own-name'
+import { soon } from '../../store/platform'
+import type { ReachedOptions } from '../../store/receipt'
+import { checkDeadline } from '../../store/waiters'
+import { absentPart } from './absent-part'
+import { type Calls, type Entry, entriesFrom, entryOf, type WithCalls } from './calls'
+import { type CallsRequest, callsPart } from './calls-part'
+import type { CallOptions, PendingCall } from './handle-options'
+import { callerMs, callerOf, isCallId } from './ids'
+import { type Ask, bytesIn, outcomeOf, valueBytesMax } from './messages'
+import { routeOf } from './route'
+
+/** Returns the part `calls`, or the part `actions` of a store without them. */
+export const partOf = (name: string, options: NodeOptions): Part =>
+  (name === 'calls' ? callsPart(options) : absentPart()) as Part
+
+/** The calls of one store. Arguments and the user must be checked copies. */
+export interface Caller {
+  readonly call: (action: string, args: Json | undefined, options: CallOptions) => Promise<Outcome<unknown>>
+  readonly outcome: (operation: OperationId, options: ReachedOptions) => Promise<Outcome<unknown>>
+  readonly pending: () => readonly PendingCall[]
+  /** Lets the server forget the result of a follow-up. */
+  readonly acknowledge: (operation: OperationId) => void
+}
+
+/** Without a deadline, a call waits this long for a connection: before it is sent, and after. */
+const [connectMs, reconnectMs] = [5000, 30_000]
+
+const none: readonly PendingCall[] = /* @__PURE__ */ Object.freeze([])
+
+export const callerFor: (context: StoreContext) => Caller = /* @__PURE__ */ memoByIdentity(newCaller)
+
+function newCaller(context: StoreContext): Caller {
+  const { clock, waiters } = context
+  /** Queued calls have a caller of their own, since acknowledging one acknowledges all earlier ones. */
+  const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
+  let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
+
+  const callsNow = (): Calls | undefined => context.state<Partial<WithCalls>>().calls
+  const request = (asked: CallsRequest): void => void context.currentNode().shell.request({ ...asked, to: 'calls' } as CallsRequest) // biome-ignore format: one line
+
+  function entryNow(operation: OperationId): Entry | undefined {
+    const calls = callsNow()
+    return calls && entryOf(calls, operation)
+  }
+
+  function nextId(isQueued: boolean): OperationId {
+    const nowMs = clock.wallMs()
+    let caller = callers.get(isQueued)
+    if (caller === undefined || Math.abs(nowMs - caller.startMs) >= callerMs) {
+      caller = { name: callerOf(newName(context.random), nowMs), startMs: nowMs, count: 0 }
+      callers.set(isQueued, caller)
+    }
+    return operationId(caller.name, ++caller.count)
+  }
+
+  /** `isRetry` is true for an operation that the application has named, which another store may have made. */
+  function start(ask: Ask, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
+    const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
+    const isShared = isRetry || (ask.isQueued && isWaitingTab)
+    request({ kind: 'call', call: { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined } })
+    return wait(ask, options)
+  }
+
+  /** Ends a wait. A call that is not queued must not start long after that. */
+  function giveUp({ operation, mode, isQueued }: Ask, why: string): Outcome<unknown> {
+    const { problem } = routeOf(context.state())
+    const reason = [problem, problem && context.refusal().trim(), why].filter(Boolean).join(' ')
+    const entry = entryNow(operation)
+    if (entry?.result !== undefined) return outcomeOf(operation, entry.result)
+    if (mode === 'look') return unknown(operation, reason)
+    if (isQueued || entry?.ask.isQueued) return unknown(operation, `${reason} The call stays queued.`)
+    const withdraw = (): void => request({ kind: 'withdraw', operation, reason })
+    try {
+      withdraw()
+    } catch {
+      // A recipe has aborted the signal, in the middle of a step.
+      soon(withdraw)
+      return unknown(operation, reason)
+    }
+    return entry?.isSent === false ? failed(reason) : unknown(operation, reason)
+  }
+
+  function wait(ask: Ask, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
+    const { operation } = ask
+    let cancel: (() => void) | undefined
+    let isLate = false
+    function check(): Outcome<unknown> | undefined {
+      const entry = entryNow(operation)
+      if (entry?.result !== undefined) return outcomeOf(operation, entry.result)
+      if (ask.isQueued || entry?.ask.isQueued) return undefined
+      const route = routeOf(context.state())
+      if (route.server !== undefined) {
+        cancel?.()
+        cancel = undefined
+        return undefined
+      }
+      if (route.isFinal || isLate || (deadline === undefined && !entry?.isSent && hasFailedToConnect(context)))
+        return giveUp(ask, '')
+      if (deadline === undefined) cancel ??= clock.after(entry?.isSent ? reconnectMs : connectMs, late, true)
+      return undefined
+    }
+    function late(): void {
+      isLate = true
+      waiters.settle()
+    }
+    const outcome = waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal })
+    void outcome.then(() => cancel?.())
+    return outcome
+  }
+
+  return {
+    call(action, args, options) {
+      const { operation, otherwise = 'fail', deadline, signal, user } = options
+      context.assertOpen()
+      checkDeadline(deadline)
+      invariant(otherwise === 'fail' || otherwise === 'queue', 'argument', () => {
+        return `${action}: otherwise must be "fail" or "queue", got ${show(otherwise)}.`
+      })
+      invariant(bytesIn(args) <= valueBytesMax, 'value', () => {
+        return `${action}: the arguments have ${bytesIn(args)} bytes, and a call carries at most ${valueBytesMax}. Keep large data in a field.`
+      })
+      if (operation !== undefined) checkOperation(action, operation)
+      if (signal?.aborted) {
+        const reason = 'The signal was aborted before the call started.'
+        return Promise.resolve(operation === undefined ? failed(reason) : unknown(operation, reason))
+      }
+      const isQueued = otherwise === 'queue'
+      const ask: Ask = {
+        operation: operation ?? nextId(isQueued),
+        mode: 'run',
+        action,
+        args,
+        user: user as Json,
+        isQueued,
+      }
+      return start(ask, operation !== undefined, options)
+    },
+    outcome(operation, options) {
+      context.assertOpen()
+      checkDeadline(options.deadline)
+      checkOperation('outcome', operation)
+      const ask: Ask = { operation, mode: 'look', action: '', args: undefined, user: undefined, isQueued: false }
+      return start(ask, true, options)
+    },
+    pending() {
+      const calls = callsNow()
+      if (calls === undefined || calls.entries === entries) return pending
+      entries = calls.entries
+      const before = new Map(pending.map(each => [each.operation, each]))
+      const now = [...entriesFrom(calls, calls.unfinished)]
+        .filter(({ ask, result }) => ask.mode === 'run' && result === undefined)
+        .map(
+          ({ ask: { operation, action, args }, timeMs }) =>
+            before.get(operation) ?? { operation, action, args, timeMs },
+        )
+      if (now.length !== pending.length || now.some((each, i) => each !== pending[i])) pending = Object.freeze(now)
+      return pending
+    },
+    acknowledge: operation => request({ kind: 'acknowledge', operation }),
+  }
+}
+
+function checkOperation(what: string, operation: unknown): void {
+  invariant(isCallId(operation), 'argument', () => {
+    return `${what}: expected the operation of a call, from calls.pending or an unknown outcome, got ${show(operation)}.`
+  })
+}
+
+const hasFailedToConnect = ({ isWaitedFor, refusals }: StoreContext): boolean =>
+  !isWaitedFor || refusals.problem() !== undefined

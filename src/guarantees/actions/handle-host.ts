@@ -1,0 +1,102 @@
+/** Connects the part that runs actions to one node instance of a store. */
+
+import { invariant, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import { isPlainObject, type Json } from '../../core/codec/value'
+import type { OwnPart } from '../../node/node'
+import type { Part } from '../../node/part'
+import { everything, type Grant } from '../../store/connections/grant'
+import type { NodeInstance, StoreContext } from '../../store/context'
+import { features } from '../../store/features'
+import type { OpenStore } from '../../store/open-store'
+import { membersFor } from '../../store/own-name'
+import { roomNameIn } from '../../store/own-room'
+import { fieldsWith, shownFields } from '../../store/plan'
+import { digestOf } from '../strong/results'
+import { actionsPart, type RunMessage } from './part'
+import type { ActionsHost, CallerRights } from './state'
+
+/** What a server of rooms adds to the actions of a room. */
+export interface RoomLink {
+  /** Throws for an invalid name. */
+  readonly checkRoom: (room: unknown) => void
+  /** Called after the follow-ups for other rooms may have changed. */
+  readonly changed: () => void
+}
+
+/** The link of each room, by the `peers` option of its store, which the room sets before the store starts. */
+export const roomLinks: WeakMap<object, RoomLink> = /* @__PURE__ */ new WeakMap()
+
+/** Resolves once the codecs of calls are loaded too. */
+export async function loaded(): Promise<{ readonly serve: typeof serve }> {
+  await features.calls.load()
+  return { serve }
+}
+
+/** Roles change, so a user with an `id` is recognized by that alone. */
+function ownerOf(user: Json | undefined): string {
+  const id = isPlainObject(user) ? ((user as { readonly id?: Json }).id ?? user) : user
+  return digestOf(id ?? null).digest.join()
+}
+
+const rightsIn = /* @__PURE__ */ memoByIdentity((grant: Grant): CallerRights => {
+  const { user, read, actions = grant === everything || [], forward } = grant
+  return { user, owner: ownerOf(user), actions, read: read === true ? undefined : read, isTrusted: forward && actions === true } // biome-ignore format: one line
+})
+
+const own: Grant = { ...everything, forward: true, actions: true }
+
+function checkPlace({ plan, options }: StoreContext, name: string): void {
+  const { engine, peers = [] } = options
+  const check = (fact: boolean, problem: string): void => invariant(fact, 'argument', () => `Store: actions ${problem}`)
+  check(!engine?.strong && !engine?.relay, 'cannot run with engine.strong or engine.relay. Use rooms with an engine.')
+  check(
+    !peers.some(({ role }) => role === 'client'),
+    'run on the server, but this store connects to one. Use callsOf(store) here.',
+  )
+  const members = membersFor(plan, options, name)
+  const isNeeded = members.length > 0 || fieldsWith(plan, 'strong').length > 0
+  check(
+    !isNeeded || (members.length === 1 && members[0] === (options.replica ?? name)),
+    `need a sole member, got the members ${show(members)}. Pass replica: "server" and members: ["server"].`,
+  )
+}
+
+/** @throws InvariantError `argument` if the options of the store do not allow actions. */
+function serve(
+  definitions: ActionsHost['definitions'],
+  { host: context, name, peers, shell, disk }: NodeInstance & { readonly host: OpenStore },
+): OwnPart {
+  const { plan, options } = context
+  const link = options.peers && roomLinks.get(options.peers)
+  checkPlace(context, name)
+  let isNotified = false
+  const run = { to: 'actions', isRun: true } satisfies RunMessage
+  const host: ActionsHost = {
+    definitions,
+    fields: shownFields(plan.fields),
+    rightsOf(peer) {
+      if (peer === name) return rightsIn(own)
+      const isMet = peers.names.has(peer) && !peers.isUnmet(peer)
+      const grant = options.authorize === undefined ? everything : peers.links.to(peer)?.given
+      return isMet && grant !== undefined ? rightsIn(grant) : undefined
+    },
+    room: () => link && roomNameIn(context.supervisor.room as string),
+    checkRoom(room) {
+      invariant(link !== undefined, 'argument', () => 'later: a follow-up in another room needs a server of rooms.')
+      link.checkRoom(room)
+    },
+    isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
+    checkGrowth: bytes => options.rules?.checkGrowth?.(bytes),
+    notify() {
+      if (isNotified) return
+      isNotified = true
+      shell.inbound.push(() => {
+        isNotified = false
+        link?.changed()
+        return { kind: 'message', from: name, message: run }
+      })
+    },
+  }
+  return settings => actionsPart(host, settings) as Part
+}

@@ -1,0 +1,127 @@
+/** `callsOf`: the typed calls of a store. It loads `handle-caller.ts`, which does the work. */
+
+import { invariant, named, show } from '../../core/base/error'
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, type Outcome, unknown } from '../../core/base/outcome'
+import { checkValue } from '../../core/codec/check-value'
+import type { StoreContext } from '../../store/context'
+import { features } from '../../store/features'
+import type { ReachedOptions } from '../../store/receipt'
+import type { StoreStatus } from '../../store/status'
+import { storeContexts } from '../../store/verbs'
+import type { Subscribe } from '../../store/watchers'
+import type { Action, Actions } from './declared'
+import type { Caller } from './handle-caller'
+import type { CallOptions, PendingCall } from './handle-options'
+
+type ArgsOf<A> = A extends Action<never, infer Args, unknown> ? Args : never
+type ResultOf<A> = A extends Action<never, unknown, infer Result> ? Result : never
+
+/** A pending call of one of these actions. Check `action` to get the type of `args`. */
+export type PendingCallOf<A extends Actions> = {
+  readonly [Name in keyof A['byName'] & string]: PendingCall<Name, ArgsOf<A['byName'][Name]>>
+}[keyof A['byName'] & string]
+
+/** What `callsOf` returns besides one function per action. */
+export interface CallsVerbs<Pending = PendingCall> {
+  /** The calls that have no result yet, oldest first. The array keeps its identity until it changes. */
+  readonly pending: readonly Pending[]
+  /** Calls `listener` when `pending` changes. Returns an unsubscribe function. */
+  readonly subscribe: Subscribe<readonly Pending[]>
+  /** Waits for the result of an earlier call, also after a reload. It never runs the call. */
+  readonly outcome: <Result = unknown>(operation: OperationId, options?: ReachedOptions) => Promise<Outcome<Result>>
+}
+
+/** One function per action, which resolves to the outcome of a call. */
+export type Calls<A extends Actions> = CallsVerbs<PendingCallOf<A>> & {
+  readonly [Name in keyof A['byName']]: (
+    ...call: undefined extends ArgsOf<A['byName'][Name]>
+      ? [args?: ArgsOf<A['byName'][Name]>, options?: CallOptions]
+      : [args: ArgsOf<A['byName'][Name]>, options?: CallOptions]
+  ) => Promise<Outcome<ResultOf<A['byName'][Name]>>>
+}
+
+const made = /* @__PURE__ */ new WeakMap<StoreContext, object>()
+
+/**
+ * Returns the functions that call the actions of a store's server. A store always has the same ones.
+ *
+ * @throws InvariantError `argument` if `store` does not come from `open`.
+ *
+ * @example
+ * ```ts
+ * import { register, strong } from 'meldkit'
+ * import { action, actionsOf, callsOf, open } from 'meldkit/store'
+ * import { z } from 'zod'
+ *
+ * const schema = { stock: strong(register(10)) }
+ * const actions = actionsOf(schema)({
+ *   sell: action(z.number(), ({ edit, value }, count) => edit.stock.set(value.stock - count)),
+ * })
+ * const shop = await open(schema, { actions })
+ * const sale = await callsOf<typeof actions>(shop).sell(2)
+ * sale.kind // => 'ok'
+ * await shop.close()
+ * ```
+ *
+ * @see docs/actions.md
+ */
+export function callsOf<A extends Actions>(store: { readonly status: () => StoreStatus }): Calls<A> {
+  const context = storeContexts.get(store?.status)
+  invariant(context !== undefined, 'argument', () => `callsOf: expected an open store, got ${show(store)}.`)
+  if (!made.has(context)) made.set(context, newCalls(context))
+  return made.get(context) as Calls<A>
+}
+
+function newCalls(context: StoreContext): object {
+  const { calls: code } = features
+  const none: readonly PendingCall[] = []
+  let loading = 0
+
+  /** Calls keep their order while the code loads. */
+  async function use<T>(work: (caller: Caller) => Promise<Outcome<T>>, id?: OperationId): Promise<Outcome<T>> {
+    if (loading > 0 || !code.isLoaded()) {
+      loading++
+      try {
+        await code.load()
+      } catch (error) {
+        return id === undefined ? failed((error as Error).message) : unknown(id, (error as Error).message)
+      } finally {
+        loading--
+      }
+    }
+    return work(code.get().callerFor(context))
+  }
+
+  const pending = (): readonly PendingCall[] => {
+    const now = code.isLoaded() ? code.get().callerFor(context).pending() : none
+    return now.length === 0 ? none : now
+  }
+  const known: Record<string, unknown> = Object.assign(Object.create(null), {
+    subscribe: context.watchers.watch(pending).subscribe,
+    outcome: (operation: OperationId, options: ReachedOptions = {}) =>
+      use(caller => caller.outcome(operation, options), operation),
+  })
+  const callOf =
+    (action: string) =>
+    async (given: unknown, options: CallOptions = {}) => {
+      const copy = (value: unknown) => (value === undefined ? value : named(() => action, () => checkValue(value as null))) // biome-ignore format: one line
+      const [args, user] = [copy(given), copy(options.user)]
+      return use(caller => caller.call(action, args, { ...options, user }), options.operation)
+    }
+  // A page that goes offline later needs the code for its first queued call.
+  code.load().catch(() => {})
+  return new Proxy(known, {
+    get(_, name) {
+      if (name === 'pending') return pending()
+      if (typeof name !== 'string' || !isActionName(name)) return known[name as string]
+      known[name] ??= callOf(name)
+      return known[name]
+    },
+  })
+}
+
+/** Frameworks, promises and `JSON.stringify` look for the other names, which must not become calls. */
+export const isActionName = (name: string): boolean =>
+  /^[a-z][\w-]{0,99}$/i.test(name) &&
+  !['pending', 'subscribe', 'outcome', 'then', 'toJSON', 'constructor', 'toString', 'valueOf'].includes(name)

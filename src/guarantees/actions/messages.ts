@@ -1,0 +1,117 @@
+/** The messages between a caller (`calls`) and its server (`actions`), and the formats that their records share. */
+
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import type { CausalContext } from '../../core/clock/causal-context'
+import { readContext, writeContext } from '../../core/codec/replica-map'
+import { sizeOfValue } from '../../core/codec/size-writer'
+import type { Json } from '../../core/codec/value'
+import type { DataClass } from '../../node/node-message'
+import type { MessageCodec } from '../../node/part'
+import { readText, writeText } from '../../node/wire/blobs'
+import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
+import { isCallId } from './ids'
+
+/** What a caller wants from its server. */
+export interface Ask {
+  readonly operation: OperationId
+  /** `withdraw` makes a call fail unless it has run. `look` only asks for its result. */
+  readonly mode: 'run' | 'withdraw' | 'look'
+  readonly action: string
+  readonly args: Json | undefined
+  /** The user that a trusted caller names. */
+  readonly user: Json | undefined
+  /** True if it waits while the server cannot run actions. */
+  readonly isQueued: boolean
+}
+
+/** The outcome of a call as plain data. Its `value` is the reason, unless it is `ok`. */
+export interface Result {
+  readonly kind: Outcome<unknown>['kind']
+  readonly value: Json | undefined
+}
+
+export interface Answer extends Result {
+  readonly operation: OperationId
+}
+
+/** The dots of some changes in each class. */
+export type Dots = { readonly [Of in DataClass]: CausalContext }
+
+/** Each of `acks` tells the server to forget the results of a caller, up to that call. */
+export interface ActionsMessage {
+  readonly to: 'actions'
+  readonly ask: Ask | undefined
+  readonly acks: readonly OperationId[]
+}
+
+/** Results with the `dots` of their edits, or a call that another tab hands over. */
+export interface CallsMessage {
+  readonly to: 'calls'
+  readonly answers: readonly Answer[]
+  readonly dots: Dots | undefined
+  readonly handed: Ask | undefined
+}
+
+/** The maximum size of arguments, and of a result. */
+export const valueBytesMax: number = 256 * 1024
+/** The weight of the calls that a caller sends before it waits for results: about 500 small ones. */
+export const windowWeight: number = 2 * 1024 * 1024
+
+export const bytesIn = (value: Json | undefined): number => (value === undefined ? 0 : sizeOfValue(value))
+export const weightOf = ({ args, user }: Ask): number => 4096 + bytesIn(args) + bytesIn(user)
+
+export const failure = (reason: string): Result => ({ kind: 'failed', value: reason })
+export const doubt = (reason: string): Result => ({ kind: 'unknown', value: reason })
+
+export function outcomeOf(operation: OperationId, { kind, value }: Result): Outcome<unknown> {
+  return kind === 'ok' ? ok(value) : kind === 'failed' ? failed(String(value)) : unknown(operation, String(value))
+}
+
+export const text: Format<string> = { write: writeText, read: readText }
+
+export const json: Format<Json | undefined> = /* @__PURE__ */ optional<Json>({
+  write: (to, value) => to.head.value(value),
+  read: from => from.head.value() as Json,
+})
+
+const operation: Format<OperationId> = {
+  write: writeText,
+  read(from) {
+    const id = readText(from)
+    return isCallId(id) ? id : from.head.refuse('the id of a call', id)
+  },
+}
+
+const mode = /* @__PURE__ */ oneOf<Ask['mode']>(['run', 'withdraw', 'look'])
+const kind = /* @__PURE__ */ oneOf<Result['kind']>(['ok', 'failed', 'unknown'])
+const context: Format<CausalContext> = {
+  write: (to, dots) => writeContext(to.head, dots),
+  read: from => readContext(from.head),
+}
+
+export const askFormat: Format<Ask> = /* @__PURE__ */ recordOf<Ask>({
+  operation,
+  mode,
+  action: text,
+  args: json,
+  user: json,
+  isQueued: flag,
+})
+
+export const resultFormat: Format<Result> = /* @__PURE__ */ recordOf<Result>({ kind, value: json })
+
+const constant = <Value>(value: Value): Format<Value> => ({ write() {}, read: () => value })
+
+export const actionsCodec: MessageCodec<ActionsMessage> = /* @__PURE__ */ recordOf<ActionsMessage>({
+  to: constant('actions'),
+  ask: optional(askFormat),
+  acks: listOf(operation),
+})
+
+export const callsCodec: MessageCodec<CallsMessage> = /* @__PURE__ */ recordOf<CallsMessage>({
+  to: constant('calls'),
+  answers: listOf(recordOf<Answer>({ operation, kind, value: json })),
+  dots: optional(recordOf<Dots>({ eventual: context, causal: context })),
+  handed: optional(askFormat),
+})

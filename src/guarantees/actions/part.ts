@@ -1,0 +1,130 @@
+/** The part that runs actions on a server. It comes before the replicated part, whose writes it shares. */
+
+import type { OperationId } from '../../core/base/operation-id'
+import { champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import { setTimer } from '../../node/effects'
+import type { Mutable, Part } from '../../node/part'
+import type { ReplicatedSettings } from '../../node/replicated/settings'
+import { claimRegisters, holdsRegisters } from '../strong/direct'
+import { pauseOf, publish, runBatch } from './batch'
+import { loadFollowUps, noFollowUps } from './follow-ups'
+import { isFollowUp } from './ids'
+import type { ActionsMessage, Result } from './messages'
+import { acknowledge, loadResults, noResults, saveResults } from './results'
+import type { ActionsContext, ActionsHost, ActionsSettings, ActionsState, WithActions } from './state'
+import { addCall, dropCalls } from './waiting'
+
+/** The store sends this to its node after `notify`. It waits behind the calls that have arrived, which thus share a batch. */
+export interface RunMessage {
+  readonly to: 'actions'
+  readonly isRun: true
+}
+
+/** `answered` brings the result of a follow-up in another room. */
+export type ActionsRequest =
+  | { readonly kind: 'answered'; readonly operation: OperationId; readonly result: Result }
+  | { readonly kind: 'save' }
+
+/** The wall clock may jump, so a timer for a follow-up runs at most this long. */
+const timerMsMax = 60_000
+
+export function actionsPart(
+  host: ActionsHost,
+  replicated: ReplicatedSettings,
+): Part<WithActions, ActionsMessage | RunMessage, ActionsRequest> {
+  const keys = [...new Set(host.fields.flatMap(({ key, datum }) => (datum.guarantee === 'strong' ? [key] : [])))]
+  const settings: ActionsSettings = { ...host, replicated, keys }
+  return {
+    name: 'actions',
+    requests: ['answered', 'save'],
+    initial: { actions: emptyState() },
+    start(context, event) {
+      const loaded = { results: loadResults(context, event), followUps: loadFollowUps(context, event) }
+      context.actions = { ...context.actions, ...loaded }
+    },
+    request(context, { request }) {
+      const { actions } = context
+      // Acknowledgements wait for a write that is needed anyway.
+      if (request.kind === 'save') context.actions = { ...actions, results: saveResults(context, actions.results) }
+      else if (champGet(actions.followUps.outgoing, request.operation as string) !== undefined) {
+        const isEnding = actions.staged?.ended.some(({ operation }) => operation === request.operation)
+        if (!isEnding) context.actions = { ...actions, answered: champSet(actions.answered, request.operation, request.result) } // biome-ignore format: one line
+      }
+    },
+    message(context: ActionsContext, from, message) {
+      if (!('isRun' in message)) receive(context, settings, from, message)
+      else if (isReady(context, settings)) runBatch(context, settings)
+    },
+    timer(context) {
+      context.actions = { ...context.actions, timedMs: undefined }
+    },
+    saved(context: ActionsContext, token) {
+      const { staged } = context.actions
+      if (staged !== undefined && staged.token <= token) publish(context, settings, staged)
+    },
+    // The next connection under this name may be another user's. The caller sends its calls again.
+    connected: (context, { peer }) => forget(context, peer),
+    disconnected: forget,
+    followUp: (context: ActionsContext) =>
+      claimRegisters(context, keys, hasWork(context, settings) && pauseOf(context) === undefined),
+    afterEvent(context: ActionsContext, before) {
+      const { followUps, timedMs } = context.actions
+      const atMs = followUps.scheduled?.atMs
+      if (atMs !== undefined && atMs !== timedMs && atMs > context.moment.wallMs) {
+        context.actions = { ...context.actions, timedMs: atMs }
+        setTimer(context, ['actions'], Math.min(timerMsMax, atMs - context.moment.wallMs))
+      }
+      const { outgoing } = (before as unknown as WithActions).actions.followUps
+      if (outgoing !== followUps.outgoing || isReady(context, settings)) host.notify()
+    },
+    bytes: ({ actions }) => actions.results.bytes + actions.followUps.bytes + actions.waitingBytes,
+  }
+}
+
+function emptyState(): ActionsState {
+  return {
+    results: noResults(),
+    followUps: noFollowUps(),
+    waiting: emptyChamp(),
+    first: 0,
+    end: 0,
+    loads: emptyChamp(),
+    waitingBytes: 0,
+    answered: emptyChamp(),
+    staged: undefined,
+    timedMs: undefined,
+  }
+}
+
+function receive(context: WithActions, settings: ActionsSettings, from: string, { ask, acks }: ActionsMessage): void {
+  const draft: Mutable<ActionsState> = { ...context.actions }
+  const rights = acks.length > 0 ? settings.rightsOf(from) : undefined
+  if (rights !== undefined) {
+    const results = { ...draft.results }
+    for (const operation of acks) if (rights.isTrusted || !isFollowUp(operation)) acknowledge(results, operation)
+    draft.results = results
+  }
+  if (ask !== undefined && !settings.isStopped()) addCall(draft, from, ask)
+  context.actions = draft
+}
+
+function forget(context: WithActions, peer: string): void {
+  const draft: Mutable<ActionsState> = { ...context.actions }
+  const { staged } = draft
+  dropCalls(draft, peer)
+  if (staged?.replies.has(peer))
+    draft.staged = { ...staged, replies: new Map([...staged.replies].filter(([name]) => name !== peer)) }
+  context.actions = draft
+}
+
+/** Returns true if calls or follow-ups wait for a batch. */
+function hasWork(context: ActionsContext, settings: Pick<ActionsHost, 'isStopped'>): boolean {
+  const { waiting, answered, followUps } = context.actions
+  const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= context.moment.wallMs
+  return (waiting.size > 0 || (isDue && pauseOf(context) === undefined)) && !settings.isStopped()
+}
+
+function isReady(context: ActionsContext, settings: ActionsSettings): boolean {
+  if (context.actions.staged !== undefined || !hasWork(context, settings)) return false
+  return pauseOf(context) !== undefined || holdsRegisters(context, settings.keys)
+}

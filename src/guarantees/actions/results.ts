@@ -1,0 +1,193 @@
+/**
+ * What a server remembers about its callers, so that no call runs twice: the results that a caller has not acknowledged, and the
+ * number up to which it has.
+ *
+ * Each result is a record, so a call costs nothing per caller or earlier call.
+ */
+
+import { type OperationId, operationIdParts } from '../../core/base/operation-id'
+import {
+  type Champ,
+  champDelete,
+  champEach,
+  champGet,
+  champSet,
+  emptyChamp,
+  sortedEntries,
+} from '../../core/collections/champ'
+import { persist } from '../../node/effects'
+import type { NodeStart } from '../../node/node-event'
+import type { Mutable, StepContext } from '../../node/part'
+import { listOf, number, optional, recordOf } from '../../node/wire/formats'
+import { isCallId, isFollowUp, rememberedMs, startOf } from './ids'
+import { doubt, type Result, resultFormat, text } from './messages'
+import { encodeRecord, readRecords } from './records'
+import { type Schedule, withItem, withoutFirst } from './schedule'
+
+/** A result, and who may see it. */
+export interface KeptResult {
+  readonly result: Result
+  readonly action: string
+  /** A digest of the user. */
+  readonly owner: string
+  /** The fields that the user could read. Undefined means all. */
+  readonly read: readonly string[] | undefined
+}
+
+interface Caller {
+  /** No call up to this number runs any more. */
+  readonly floor: number
+  readonly results: Champ<number, KeptResult & { readonly bytes: number }>
+}
+
+export interface Results {
+  readonly callers: Champ<string, Caller>
+  readonly expiries: Schedule<string>
+  /** The latest start of a forgotten caller. It keeps old calls from running if the clock is set back. */
+  readonly forgottenMs: number
+  /** The records for the next write. Null deletes one. */
+  readonly unsaved: Champ<string, Uint8Array | null>
+  /** The approximate memory of all this. */
+  readonly bytes: number
+}
+
+/** A copy that one step changes in place. */
+type Draft = Mutable<Results>
+
+export const noResults = (): Results => ({
+  callers: emptyChamp(),
+  expiries: undefined,
+  forgottenMs: -1,
+  unsaved: emptyChamp(),
+  bytes: 0,
+})
+
+const resultPrefix = 'actions/result/'
+const callerPrefix = 'actions/caller/'
+const forgottenKey = 'actions/forgotten'
+/** The memory of a caller or a result, without its content. */
+const entryBytes = 300
+/** A caller that acknowledges nothing keeps between half and all of this many results. */
+const resultsMax = 2048
+/** One batch forgets at most this many callers. */
+const sweepMax = 1000
+
+const keptFormat = /* @__PURE__ */ recordOf<KeptResult>({
+  result: resultFormat,
+  action: text,
+  owner: text,
+  read: optional(listOf(text)),
+})
+
+const expired = /* @__PURE__ */ doubt(
+  'The call is older than 30 days, so the server does not run it and has forgotten whether it ran. Check the clock of this device.',
+)
+const dropped = /* @__PURE__ */ doubt('The server no longer has the result of this call, and does not run it again.')
+
+/** Returns the result of a call that must not run, or undefined for a new call. */
+export function findResult(results: Results, operation: OperationId, nowMs: number): KeptResult | Result | undefined {
+  const { replica: name, number } = operationIdParts(operation)
+  const caller = champGet(results.callers, name)
+  const kept = caller && champGet(caller.results, number)
+  if (kept !== undefined) return kept
+  if (caller !== undefined && number <= caller.floor) return dropped
+  // The result of a follow-up stays until it is acknowledged, however old it is.
+  if (isFollowUp(name)) return undefined
+  const startMs = startOf(name)
+  return startMs + rememberedMs <= nowMs || (!caller && startMs <= results.forgottenMs) ? expired : undefined
+}
+
+export const hasCaller = ({ callers }: Results, operation: OperationId): boolean =>
+  champGet(callers, operationIdParts(operation).replica) !== undefined
+
+function put(draft: Draft, key: string, bytes: Uint8Array | null): void {
+  draft.unsaved = champSet(draft.unsaved, key, bytes)
+}
+
+function callerIn(draft: Draft, name: string): Caller {
+  const known = champGet(draft.callers, name)
+  if (known !== undefined) return known
+  draft.bytes += entryBytes
+  draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
+  return { floor: 0, results: emptyChamp() }
+}
+
+function add(draft: Draft, operation: OperationId, kept: KeptResult, recordBytes: number): Caller {
+  const { replica: name, number } = operationIdParts(operation)
+  const { floor, results } = callerIn(draft, name)
+  const bytes = entryBytes + 2 * recordBytes
+  const caller = { floor, results: champSet(results, number, { ...kept, bytes }) }
+  draft.callers = champSet(draft.callers, name, caller)
+  draft.bytes += bytes
+  return caller
+}
+
+/** Records the result of a new call. */
+export function keepResult(draft: Draft, operation: OperationId, kept: KeptResult): void {
+  const record = encodeRecord(keptFormat, kept)
+  const { results } = add(draft, operation, kept, record.length)
+  put(draft, resultPrefix + operation, record)
+  if (results.size > resultsMax)
+    raiseFloor(draft, operationIdParts(operation).replica, sortedEntries(results)[resultsMax / 2]?.[0] as number)
+}
+
+/** Forgets the results of a caller up to this call. */
+export function acknowledge(draft: Draft, operation: OperationId): void {
+  const { replica: name, number } = operationIdParts(operation)
+  const caller = champGet(draft.callers, name)
+  if (caller === undefined || number <= caller.floor) return
+  raiseFloor(draft, name, number)
+  // Its time may have passed while it waited for this.
+  if (isFollowUp(name)) draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
+}
+
+function raiseFloor(draft: Draft, name: string, floor: number): void {
+  const caller = champGet(draft.callers, name) as Caller
+  let { results } = caller
+  const drop = (number: number): void => {
+    const kept = number <= floor ? champGet(results, number) : undefined
+    if (kept === undefined) return
+    results = champDelete(results, number)
+    draft.bytes -= kept.bytes
+    put(draft, `${resultPrefix}${name}/${number}`, null)
+  }
+  if (floor - caller.floor > results.size) champEach(results, (_, number) => drop(number))
+  else for (let number = caller.floor + 1; number <= floor; number++) drop(number)
+  draft.callers = champSet(draft.callers, name, { floor, results })
+  put(draft, callerPrefix + name, encodeRecord(number, floor))
+}
+
+/** Forgets the callers whose time has passed. */
+export function forgetExpired(draft: Draft, nowMs: number): void {
+  for (let left = sweepMax; left > 0 && draft.expiries !== undefined && draft.expiries.atMs <= nowMs; left--) {
+    const name = draft.expiries.item
+    const caller = champGet(draft.callers, name)
+    draft.expiries = withoutFirst(draft.expiries)
+    if (caller === undefined || (isFollowUp(name) && caller.results.size > 0)) continue
+    raiseFloor(draft, name, Number.MAX_SAFE_INTEGER)
+    draft.callers = champDelete(draft.callers, name)
+    draft.bytes -= entryBytes
+    put(draft, callerPrefix + name, null)
+    if (isFollowUp(name) || startOf(name) <= draft.forgottenMs) continue
+    draft.forgottenMs = startOf(name)
+    put(draft, forgottenKey, encodeRecord(number, draft.forgottenMs))
+  }
+}
+
+/** Writes the records that have changed. */
+export function saveResults(context: StepContext, results: Results): Results {
+  champEach(results.unsaved, (bytes, key) => persist(context, key, bytes ?? undefined))
+  return { ...results, unsaved: emptyChamp() }
+}
+
+/** A damaged record never lets a call run again. */
+export function loadResults(context: StepContext, start: NodeStart): Results {
+  const draft: Draft = noResults()
+  for (const [name, floor = Number.MAX_SAFE_INTEGER] of readRecords(context, start, callerPrefix, number))
+    if (isCallId(`${name}/1`)) draft.callers = champSet(draft.callers, name, { ...callerIn(draft, name), floor })
+  const damaged: KeptResult = { result: dropped, action: '', owner: '', read: undefined }
+  for (const [operation, kept = damaged, bytes] of readRecords(context, start, resultPrefix, keptFormat))
+    if (isCallId(operation)) add(draft, operation, kept, bytes)
+  draft.forgottenMs = readRecords(context, start, forgottenKey, number)[0]?.[1] ?? -1
+  return draft
+}

@@ -1,0 +1,272 @@
+/** Runs one action on a draft of all fields. An action that throws leaves the draft as it was. */
+
+import { InvariantError, invariant, named, show } from '../../core/base/error'
+import { checkValue } from '../../core/codec/check-value'
+import { isPlainObject, type Json } from '../../core/codec/value'
+import { classes, type DataClass } from '../../node/node-message'
+import { writerIn } from '../../node/replicated/class-data'
+import { elsewhere, sizeProblem } from '../../node/replicated/memory-limits'
+import { stampTime } from '../../node/steady-clock'
+import { bytesOf, itemProblem } from '../../node/sync/item-size'
+import { change } from '../../replica/change'
+import { merge } from '../../replica/merge'
+import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { type AnyCrdt, fieldView } from '../../types/contract'
+import type { StructState } from '../../types/struct'
+import { valueIn, versionsKnownTo, withChange } from '../strong/field-data'
+import { checkSize, type RegisterValue } from '../strong/register-value'
+import type { Invocation, Planned } from './follow-ups'
+import { bytesIn, failure, type Result, valueBytesMax } from './messages'
+import type { ActionField, ActionsContext, ActionsSettings } from './state'
+
+/** The data as the actions of one batch have left it. */
+export interface Draft {
+  readonly replicas: Record<DataClass, Replica<AnyCrdt>>
+  /** The join of the batch's changes in each class. */
+  readonly deltas: { [Of in DataClass]?: Delta<AnyCrdt> }
+  /** The registers that the batch has changed. */
+  readonly registers: Map<string, RegisterValue>
+  /** The memory outside each class when the batch began. */
+  readonly elsewhere: { [Of in DataClass]?: number }
+}
+
+/** Actions have writers of their own, because the store can make other changes before theirs are saved. */
+export function draftOf(context: ActionsContext): Draft {
+  const copy = (of: DataClass): Replica<AnyCrdt> =>
+    replicaOf(writerIn(context, of, context.life + 1), context[of].sync.replica, emptyDeltaLog())
+  return { replicas: { eventual: copy('eventual'), causal: copy('causal') }, deltas: {}, registers: new Map(), elsewhere: {} } // biome-ignore format: one line
+}
+
+export interface Ran {
+  readonly result: Result
+  readonly planned: readonly Planned[]
+  /** True if it has changed eventual or causal data. */
+  readonly hasEdits: boolean
+}
+
+/** What one action has done, before it is checked. */
+interface Edits {
+  readonly classes: { [Of in DataClass]?: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>] }
+  readonly registers: Map<string, RegisterValue>
+}
+
+const reasonLengthMax = 1000
+/** The latest time that the id of a follow-up can hold: the year 9999. */
+const atMsMax = 253_402_300_800_000
+/** Earlier times are seconds or durations by mistake. */
+const year2001 = 1e12
+
+/** @param isLimited false for the server's own work, which the memory budget of the process must not stop. */
+export function runAction(
+  context: ActionsContext,
+  settings: ActionsSettings,
+  draft: Draft,
+  { action, args }: Invocation,
+  user: Json | undefined,
+  isLimited: boolean,
+): Ran {
+  const planned: Planned[] = []
+  let isOpen = true
+  try {
+    const input = argumentsFor(settings, action, args)
+    const now = context.moment.wallMs
+    const later = (given: unknown): void => {
+      invariant(isOpen, 'edit-outside-change', () => `later was called after the action ${action} had ended.`)
+      planned.push(plannedOf(settings, given, now, user))
+    }
+    let value: Json | undefined
+    const edits = withEdits(context, settings, draft, edit => {
+      const given = { user, now, room: settings.room(), edit, value: valuesOf(context, settings, draft), later }
+      value = checkedResult(action, settings.definitions.get(action)?.run(given as never, input as never))
+    })
+    const growth = checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + bytesIn(each.args), 0) // biome-ignore format: one line
+    const problem = isLimited ? settings.checkGrowth(growth) : undefined
+    if (problem !== undefined) throw new Error(problem)
+    return { result: { kind: 'ok', value }, planned, hasEdits: keepEdits(settings, draft, edits) }
+  } catch (error) {
+    if (error instanceof TypeError || error instanceof ReferenceError)
+      context.effects.push({ kind: 'error', text: `Actions: ${action} has a bug. ${error.stack ?? error.message}` })
+    return { result: failure(reasonOf(error)), planned: [], hasEdits: false }
+  } finally {
+    isOpen = false
+  }
+}
+
+function reasonOf(error: unknown): string {
+  const reason = error instanceof Error ? String(error.message) : typeof error === 'string' ? error : show(error)
+  return reason.slice(0, reasonLengthMax).replace(/\p{Surrogate}/gu, '\ufffd')
+}
+
+/** Returns true for a promise, whose rejection it silences. */
+function isPromise(given: unknown): given is Promise<unknown> {
+  if (given instanceof Promise) given.catch(() => {})
+  return typeof (given as { readonly then?: unknown } | null | undefined)?.then === 'function'
+}
+
+/** Returns what the schema of an action makes of its arguments. */
+function argumentsFor({ definitions }: ActionsSettings, action: string, args: Json | undefined): unknown {
+  const definition = definitions.get(action)
+  invariant(definition !== undefined, 'argument', () => `The server has no action ${show(action)}.`)
+  const result = definition.schema['~standard'].validate(args)
+  if (isPromise(result)) throw new TypeError(`The schema of ${action} returned a promise. Use a synchronous schema.`)
+  if (result.issues === undefined) return result.value
+  const issues = result.issues.slice(0, 5).map(({ message, path = [] }) => {
+    const place = path.map(step => String(typeof step === 'object' ? step.key : step)).join('.')
+    return place === '' ? message : `${place}: ${message}`
+  })
+  throw new InvariantError('value', `The arguments of ${action} are invalid. ${issues.join('; ')}`)
+}
+
+/** Returns a copy of arguments or a result. */
+function checkedValue(what: string, given: unknown): Json | undefined {
+  if (given === undefined) return undefined
+  const value = named(
+    () => what,
+    () => checkValue(given as Json),
+  )
+  invariant(bytesIn(value) <= valueBytesMax, 'value', () => {
+    return `${what}: expected at most ${valueBytesMax} bytes, got ${bytesIn(value)}. Keep large data in a field.`
+  })
+  return value
+}
+
+function checkedResult(action: string, result: unknown): Json | undefined {
+  if (isPromise(result))
+    throw new TypeError(`The action ${action} returned a promise, so nothing was changed. Actions must be synchronous.`)
+  return checkedValue(`The result of ${action}`, result)
+}
+
+function plannedOf(settings: ActionsSettings, given: unknown, nowMs: number, user: Json | undefined): Planned {
+  const invocationOf = (what: string, given: unknown, keys: readonly string[]): Invocation => {
+    invariant(isPlainObject(given) && Object.keys(given as object).every(key => keys.includes(key)), 'argument', () => {
+      return `${what}: expected an object with ${keys.join(', ')}, got ${show(given)}.`
+    })
+    const { action, args: raw } = given as Invocation
+    const args = checkedValue(`${what}: args`, raw)
+    argumentsFor(settings, action, args)
+    return { action, args }
+  }
+  const first = invocationOf('later', given, ['action', 'args', 'at', 'room', 'orElse'])
+  const { at = nowMs, room, orElse } = given as { readonly at?: unknown; readonly room?: string; readonly orElse?: unknown } // biome-ignore format: one line
+  invariant(typeof at === 'number' && at >= Math.min(year2001, nowMs - 1e9) && at < atMsMax, 'argument', () => {
+    return `later: at must be milliseconds since 1970, such as now + 60_000, got ${show(at)}.`
+  })
+  if (room !== undefined) settings.checkRoom(room)
+  return {
+    ...first,
+    atMs: Math.ceil(Math.max(at, nowMs)),
+    user,
+    room: room === settings.room() ? undefined : room,
+    orElse: orElse === undefined ? undefined : invocationOf('later: orElse', orElse, ['action', 'args']),
+  }
+}
+
+const isStrong = ({ datum }: ActionField): boolean => datum.guarantee === 'strong'
+
+const registerIn = ({ strong }: ActionsContext, { registers }: Draft, key: string): RegisterValue =>
+  registers.get(key) ?? strong.acceptors.get(key)?.value?.value ?? {}
+
+/** Returns an object with one property for each field, which is computed when it is read. */
+function byField(context: ActionsContext, { fields }: ActionsSettings, get: (field: ActionField) => unknown): object {
+  return new Proxy(
+    {},
+    {
+      get(_, label) {
+        const field = fields.find(each => each.label === label)
+        if (field === undefined) return undefined
+        invariant(field.of !== undefined || isStrong(field), 'argument', () => {
+          return `An action cannot use the ${field.datum.guarantee} field ${field.label}. Declare it strong, causal or eventual.`
+        })
+        if (isStrong(field) && context.strong.lost.includes(field.key))
+          throw new Error(
+            `The stored data of ${field.label} is damaged. Restore a backup, or call members.acceptLoss().`,
+          )
+        return get(field)
+      },
+    },
+  )
+}
+
+/** Returns the values as they are before the next action. */
+function valuesOf(context: ActionsContext, settings: ActionsSettings, draft: Draft): object {
+  return byField(context, settings, field =>
+    field.of === undefined
+      ? valueIn(field, registerIn(context, draft, field.key), versionsKnownTo(context))
+      : fieldView(settings.replicated[field.of].type, draft.replicas[field.of].state as StructState, field.at),
+  )
+}
+
+/** Calls `work` inside one change of each class and of each strong field. */
+function withEdits(
+  context: ActionsContext,
+  settings: ActionsSettings,
+  draft: Draft,
+  work: (edit: object) => void,
+): Edits {
+  const edits: Edits = { classes: {}, registers: new Map() }
+  const mutators = new Map<ActionField | DataClass, unknown>()
+  const edit = byField(context, settings, field =>
+    field.of === undefined ? mutators.get(field) : Reflect.get(mutators.get(field.of) as object, field.label),
+  )
+  const options = { now: stampTime(context.clock, context.moment, context.moment.wallMs) }
+  const versions = versionsKnownTo(context)
+  const scopes = [...classes.filter(of => settings.fields.some(field => field.of === of)), ...settings.fields.filter(isStrong)] // biome-ignore format: one line
+  function enter(depth: number): void {
+    const scope = scopes[depth]
+    if (scope === undefined) {
+      work(edit)
+      return
+    }
+    const recipe = (given: unknown): void => {
+      mutators.set(scope, given)
+      enter(depth + 1)
+    }
+    if (typeof scope === 'string') {
+      const made = change(settings.replicated[scope].type, draft.replicas[scope], recipe, options)
+      if (made[0] !== draft.replicas[scope]) edits.classes[scope] = made
+      return
+    }
+    const before = registerIn(context, draft, scope.key)
+    const after = withChange(scope, before, recipe, versions)
+    if (after !== before) edits.registers.set(scope.key, combined(before, after, edits.registers.get(scope.key)))
+  }
+  enter(0)
+  return edits
+}
+
+/** Adds the entries in which `after` differs from `before` to the changes of the other fields of a group. */
+function combined(before: RegisterValue, after: RegisterValue, others: RegisterValue | undefined): RegisterValue {
+  if (others === undefined) return after
+  const kept = Object.entries(others).filter(([name]) => after[name] === before[name])
+  return Object.fromEntries([...kept, ...Object.entries(after).filter(([name, datum]) => datum !== before[name])])
+}
+
+/** Throws if the edits exceed a limit. Returns about the bytes that they add to eventual and causal data. */
+function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, draft: Draft, edits: Edits): number {
+  let growth = 0
+  for (const of of classes) {
+    const [after, delta] = edits.classes[of] ?? []
+    if (after === undefined || delta === undefined) continue
+    const { type } = replicated[of]
+    draft.elsewhere[of] ??= elsewhere(context, of)
+    const grown = { type, before: draft.replicas[of], after, delta, elsewhere: draft.elsewhere[of] }
+    const problem = itemProblem(type, delta.state, replicated.messageBytes) ?? sizeProblem(replicated.ownLimits, grown)
+    if (problem !== undefined) throw new Error(problem)
+    growth += 2 * bytesOf(type, delta.state)
+  }
+  for (const [key, data] of edits.registers) checkSize(registerIn(context, draft, key), data)
+  return growth
+}
+
+/** Returns true if eventual or causal data has changed. */
+function keepEdits({ replicated }: ActionsSettings, draft: Draft, edits: Edits): boolean {
+  for (const [key, data] of edits.registers) draft.registers.set(key, data)
+  for (const of of classes) {
+    const [after, delta] = edits.classes[of] ?? []
+    if (after === undefined || delta === undefined) continue
+    const earlier = draft.deltas[of]
+    draft.replicas[of] = after
+    draft.deltas[of] = earlier === undefined ? delta : merge(replicated[of].type, earlier, delta)
+  }
+  return classes.some(of => edits.classes[of] !== undefined)
+}

@@ -1,0 +1,46 @@
+/** The queue of the calls that wait for the next batch, in the order of their arrival. */
+
+import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import type { Mutable } from '../../node/part'
+import { type Ask, weightOf, windowWeight } from './messages'
+import type { ActionsState, Load, Waiting } from './state'
+
+type Draft = Mutable<ActionsState>
+
+/** A weight counts 4 KB for each call, of which it takes a fraction in memory. */
+const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
+
+/** Drops a call that waits already, and those beyond twice a caller's window. The caller sends them again. */
+export function addCall(draft: Draft, from: string, ask: Ask): void {
+  const { positions, weight: before } = champGet(draft.loads, from) ?? { positions: emptyChamp(), weight: 0 }
+  const waiting = { from, ask, weight: weightOf(ask) }
+  if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return
+  const load = { positions: champSet(positions, ask.operation as string, draft.end), weight: before + waiting.weight }
+  draft.loads = champSet(draft.loads, from, load)
+  draft.waiting = champSet(draft.waiting, draft.end++, waiting)
+  draft.waitingBytes += bytesOf(waiting)
+}
+
+function remove(draft: Draft, position: number): Waiting | undefined {
+  const waiting = champGet(draft.waiting, position)
+  if (waiting === undefined) return undefined
+  const { from, ask } = waiting
+  const load = champGet(draft.loads, from) as Load
+  const left = { positions: champDelete(load.positions, ask.operation as string), weight: load.weight - waiting.weight }
+  draft.loads = left.positions.size === 0 ? champDelete(draft.loads, from) : champSet(draft.loads, from, left)
+  draft.waiting = champDelete(draft.waiting, position)
+  draft.waitingBytes -= bytesOf(waiting)
+  return waiting
+}
+
+/** Removes and returns the oldest call. */
+export function takeCall(draft: Draft): Waiting | undefined {
+  let waiting: Waiting | undefined
+  while (waiting === undefined && draft.first < draft.end) waiting = remove(draft, draft.first++)
+  return waiting
+}
+
+export function dropCalls(draft: Draft, peer: string): void {
+  const load = champGet(draft.loads, peer)
+  if (load !== undefined) champEach(load.positions, position => remove(draft, position))
+}

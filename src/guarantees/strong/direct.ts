@@ -1,0 +1,81 @@
+/**
+ * Changes registers at a sole member without a round, so that the vote can share a storage write with other records.
+ *
+ * A claim waits among the operations of its register like a change of this member. Once it is held, no other operation starts. So
+ * direct changes take turns with reads, rounds and clients.
+ */
+
+import { ballotOf } from '../../quorum/ballot'
+import { type CasState, emptyCasState } from '../../quorum/cas-state'
+import { ownId } from '../membership/operations'
+import { storeVote } from './acceptor'
+import { advance, queueOf, refuse, setQueue } from './client-queue'
+import { enqueue, pump } from './proposer'
+import type { RegisterValue } from './register-value'
+import { type StrongContext, strongWith, type WaitingOperation } from './state'
+
+const claimOf = ({ strong }: StrongContext, key: string): WaitingOperation | undefined =>
+  strong.waiting.find(each => each.key === key && each.work.kind === 'claim')
+
+/** Claims the registers, or gives the claims up. Returns false if there was nothing to do. */
+export function claimRegisters(context: StrongContext, keys: readonly string[], isWanted: boolean): boolean {
+  for (const key of keys) {
+    // Nothing is ever agreed on a damaged register.
+    if ((isWanted && !context.strong.lost.includes(key)) === (claimOf(context, key) !== undefined)) continue
+    if (claimOf(context, key) !== undefined) release(context, key)
+    else enqueue(context, { id: ownId(context), key, work: { kind: 'claim', isHeld: false }, isRetry: false })
+    return true
+  }
+  return false
+}
+
+export function holdsRegisters(context: StrongContext, keys: readonly string[]): boolean {
+  return keys.every(key => {
+    const work = claimOf(context, key)?.work
+    return context.strong.lost.includes(key) || (work?.kind === 'claim' && work.isHeld)
+  })
+}
+
+/** Stores the new values of held registers, and lets the other operations go on. */
+export function releaseRegisters(
+  context: StrongContext,
+  keys: readonly string[],
+  values: ReadonlyMap<string, RegisterValue>,
+): void {
+  for (const [key, value] of values) accept(context, key, value)
+  for (const key of keys) release(context, key)
+}
+
+function release(context: StrongContext, key: string): void {
+  const claim = claimOf(context, key)
+  if (claim === undefined) return
+  context.strong = strongWith(context.strong, { waiting: context.strong.waiting.filter(each => each !== claim) })
+  if (context.strong.queues.has(key)) advance(context, key)
+  pump(context, key)
+}
+
+/** The only acceptor is this member, so what it has accepted is agreed on, and it can promise itself any ballot. */
+function accept(context: StrongContext, key: string, value: RegisterValue): void {
+  const { acceptors, hints } = context.strong
+  const { promised: before, value: found = emptyCasState<RegisterValue>() } = acceptors.get(key) ?? {}
+  const state = { ...found, value, version: found.version + 1, places: found.places + 1 }
+  const counter = Math.max(before?.counter ?? 0, hints.get(key)?.counter ?? 0) + 2
+  const proposer = `${context.self} ${context.life} direct`
+  const promised = ballotOf(counter, proposer)
+  storeVote(context, key, { promised, accepted: ballotOf(counter - 1, proposer), value: state })
+  const hint = { counter, promised: { ballot: promised, state } }
+  context.strong = strongWith(context.strong, { hints: new Map(context.strong.hints).set(key, hint) })
+  if (context.strong.queues.has(key)) moveQueue(context, key, state)
+}
+
+/** Lets the clients build on the new state. A change that was made without a turn since the claim is made again. */
+function moveQueue(context: StrongContext, key: string, state: CasState<RegisterValue>): void {
+  const moved = (each: WaitingOperation): WaitingOperation =>
+    each.key === key && each.work.kind === 'round' ? { ...each, work: { ...each.work, base: state, next: state, made: [] } } : each // biome-ignore format: one line
+  const { waiting } = context.strong
+  const { made, holder } = queueOf(context, key)
+  const inRounds = waiting.flatMap(each => (each.key === key && each.work.kind === 'round' ? each.work.made : []))
+  context.strong = strongWith(context.strong, { waiting: waiting.map(moved) })
+  setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
+  for (const client of [...inRounds, ...made, ...(holder ? [holder] : [])]) refuse(context, key, client)
+}

@@ -1,0 +1,148 @@
+/**
+ * The rooms that have work left: feeds that may be behind, or follow-ups. A room registers before the write that causes the work.
+ *
+ * Each process looks for entries that nobody works on, as after a crash or an outage of a feed, and opens those rooms.
+ * An entry is the room, the id of a process and a number, separated by spaces. One for follow-ups ends with the time to open the room.
+ */
+
+import { randomBytes } from 'node:crypto'
+import type { Clock } from '../store/platform'
+import type { Cluster } from './cluster/cluster'
+import type { Lanes } from './hooks'
+import type { NameSet } from './name-set'
+import type { Registration } from './registration'
+import type { Registry } from './registry'
+import type { Room } from './room'
+import { ignore, signal, sleep } from './waiting'
+
+type Work = 'feeds' | 'follow-ups'
+
+export interface DueHost {
+  readonly entries: NameSet
+  readonly registry: Registry<Room>
+  readonly clock: Clock
+  readonly lanes: Lanes
+  /** The work that this process can do. It leaves other entries alone. */
+  readonly does: { readonly [Name in Work]: boolean }
+  /** A process that is alive looks after its own entries. */
+  readonly processes: Pick<Cluster, 'self' | 'isAlive'> | undefined
+  readonly onError: (error: unknown, room?: string) => void
+}
+
+export interface DueRooms {
+  readonly register: (room: string, work: Work) => Registration
+  /** Opens a room until its feeds have caught up or failed. Resolves to true if they have nothing more to deliver. */
+  readonly wake: (room: string) => Promise<boolean>
+  /** Returns the number of entries for feeds that the last look has left behind. */
+  readonly waiting: () => number
+  readonly start: () => void
+  readonly stop: () => void
+}
+
+const lookMs = 10_000
+const retryMs = 1000
+/** So many rooms are opened at once. */
+const wakesMax = 8
+/** The process of an entry that waits only for its time. */
+const nobody = '-'
+
+export function dueRooms({ entries, registry, clock, lanes, does, processes, onError }: DueHost): DueRooms {
+  const { self, isAlive } = processes ?? { self: randomBytes(12).toString('hex'), isAlive: async () => false }
+  /** The entries of the rooms that are open here. */
+  const active = new Set<string>()
+  let [count, waiting, isStopped] = [0, 0, false]
+  let added = signal()
+
+  /** Resolves to true if the entry that has caused this is no longer needed. */
+  async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
+    // No generation is empty, so a deleted room stays deleted.
+    const held = await registry.hold(room, { identity: '' })
+    const { feeds, followUps, opened, identity } = held.room
+    try {
+      if (opened === undefined) return identity !== undefined
+      // The room stays open until its follow-ups have run, and has an entry of its own for them.
+      if (work === 'follow-ups') return await (followUps?.registered() ?? false)
+      await held.room.settle?.()
+      return feeds?.isBehind() === false
+    } finally {
+      if (held.room.isGone()) await held.evict()
+      else held.release(true)
+    }
+  }
+
+  /** Resolves to the time of the next entry. */
+  async function look(): Promise<number> {
+    const alive = new Map([self, nobody].map(process => [process, Promise.resolve(false)]))
+    const nowMs = clock.wallMs()
+    const due: { entry: string; room: string; process: string; work: Work }[] = []
+    let [nextMs, left] = [Number.POSITIVE_INFINITY, 0]
+    for (const entry of await entries.all(false)) {
+      const [room, process, , at] = entry.split(' ') as [string, string, string, string?]
+      const work = at === undefined ? 'feeds' : 'follow-ups'
+      if (!does[work]) continue
+      if (Number(at) > nowMs) nextMs = Math.min(nextMs, Number(at))
+      else due.push({ entry, room, process, work })
+    }
+    for (const { process } of due)
+      if (!alive.has(process))
+        alive.set(
+          process,
+          isAlive(process).catch(() => true),
+        )
+    const queue = due.values()
+    async function wakeAll(): Promise<void> {
+      for (const { entry, room, process, work } of queue) {
+        if ((await alive.get(process)) || isStopped || active.has(entry)) continue
+        const isDone = await wake(room, work).catch(error => void (isStopped || onError(error, room)))
+        if (isDone) await entries.remove(entry, false)
+        else if (work === 'feeds') left++
+      }
+    }
+    await Promise.all(Array.from({ length: wakesMax }, wakeAll))
+    waiting = left
+    return nextMs
+  }
+
+  return {
+    wake: room => wake(room),
+    waiting: () => waiting,
+    register(room, work) {
+      const entry = `${room} ${self} ${++count}${work === 'feeds' ? '' : ' 0'}`
+      async function add(): Promise<void> {
+        for (;;) {
+          const isSaved = await entries.add(entry).then(
+            () => true,
+            error => void onError(error, room),
+          )
+          if (isSaved || lanes.isOver) return
+          await sleep(clock, retryMs)
+        }
+      }
+      async function leave(isBehind: boolean, atMs: number | undefined): Promise<void> {
+        if (atMs !== undefined) await entries.add(`${room} ${nobody} 0 ${atMs}`)
+        if (atMs !== undefined && atMs < clock.wallMs() + lookMs) added.resolve()
+        if (!isBehind) await entries.remove(entry, false)
+      }
+      active.add(entry)
+      const saved = lanes.run(entry, add)
+      // An entry that stays by mistake only wakes its room once more.
+      const end: Registration['end'] = (isBehind, atMs) =>
+        void lanes
+          .run(entry, () => leave(isBehind, atMs))
+          .catch(ignore)
+          .then(() => active.delete(entry))
+      return { saved, end }
+    },
+    async start() {
+      while (!isStopped) {
+        added = signal()
+        const nextMs = await look().catch(error => void (isStopped || onError(error)))
+        const pauseMs = Math.min(lookMs, Math.max(0, (nextMs ?? Number.POSITIVE_INFINITY) - clock.wallMs()))
+        await Promise.race([sleep(clock, pauseMs), added.promise])
+      }
+    },
+    stop() {
+      isStopped = true
+    },
+  }
+}

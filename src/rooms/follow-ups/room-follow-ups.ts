@@ -1,0 +1,139 @@
+/** The follow-ups of an open room. It registers the room among the due ones, and delivers the follow-ups for other rooms. */
+
+import { failed, ok } from '../../core/base/outcome'
+import { emptyChamp } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import { pauseOf } from '../../guarantees/actions/batch'
+import { type FollowUp, type FollowUps, followUpPrefix } from '../../guarantees/actions/follow-ups'
+import type { Result } from '../../guarantees/actions/messages'
+import type { ActionsRequest } from '../../guarantees/actions/part'
+import type { WithActions } from '../../guarantees/actions/state'
+import type { RecordChange } from '../../store/adapter'
+import type { OpenStore } from '../../store/open-store'
+import type { Registration } from '../registration'
+import type { RoomDisk } from '../room-disk'
+import { sleep } from '../waiting'
+
+/** The answer of a room. `done` must be called; with true, the room may forget the result. */
+export interface Delivered {
+  readonly result: Result | undefined
+  readonly done: (isSaved: boolean) => void
+}
+
+/** What the follow-ups of all rooms share. */
+export interface FollowUpsHost {
+  /** Makes one attempt. It has no `result` if the room has not answered in time. */
+  readonly deliver: (followUp: FollowUp) => Promise<Delivered>
+  readonly register: (room: string) => Registration
+  readonly isClosing: () => boolean
+}
+
+export interface RoomFollowUps {
+  /** Call it before each write. The first one with a follow-up waits until the room is registered. */
+  readonly beforeWrite: (changes: readonly RecordChange[]) => void
+  /** Looks at the follow-ups for other rooms. */
+  readonly changed: () => void
+  /** Resolves to true once the room has an entry among the due ones, or needs none. */
+  readonly registered: () => Promise<boolean>
+  /** Resolves once the due follow-ups have run, or have been tried. */
+  readonly settle: () => Promise<void>
+  /** Call it when the store has closed. */
+  readonly stop: () => void
+}
+
+const [retryMsMin, retryMsMax] = [250, 10_000]
+/** `settle` does not wait longer for a storage. */
+const settleMs = 30_000
+
+export const hasFollowUps = (keys: Iterable<string>): boolean => [...keys].some(key => key.startsWith(followUpPrefix))
+
+export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk, context: OpenStore): RoomFollowUps {
+  const { clock, waiters, supervisor } = context
+  const actionsNow = () => context.state<WithActions>().actions
+  /** The answers that wait until this room has saved them. */
+  const answered = new Map<string, Delivered>()
+  let seen: FollowUps['outgoing'] = emptyChamp()
+  let instance = context.currentNode()
+  let registration = hasFollowUps(disk.session.records.keys()) ? host.register(room) : undefined
+  let [untried, isHeld] = [0, false]
+
+  /** Retries until the other room answers. A new instance of the store starts again from its records. */
+  async function deliver(followUp: FollowUp): Promise<void> {
+    const { operation } = followUp
+    const own = instance
+    const isCurrent = (): boolean => own === context.currentNode() && !context.isClosed
+    untried++
+    for (let retryMs = retryMsMin; ; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+      const delivered = await host.deliver(followUp).catch(error => void (host.isClosing() || context.onError(error)))
+      const result = isCurrent() ? delivered?.result : undefined
+      if (delivered !== undefined && result !== undefined) {
+        answered.set(operation, delivered)
+        const request: ActionsRequest = { kind: 'answered', operation, result }
+        own.shell.request(request)
+      } else delivered?.done(false)
+      if (retryMs === retryMsMin && --untried === 0) context.changed()
+      if (result !== undefined) return
+      await sleep(clock, retryMs)
+      if (!isCurrent()) return
+    }
+  }
+
+  function forgetAnswers(): void {
+    for (const { done } of answered.values()) done(false)
+    answered.clear()
+  }
+
+  function changed(): void {
+    if (instance !== context.currentNode()) {
+      forgetAnswers()
+      instance = context.currentNode()
+      seen = emptyChamp()
+    }
+    const before = seen
+    seen = actionsNow().followUps.outgoing
+    const added: FollowUp[] = []
+    eachDifference(before, seen, (operation, _, followUp) => {
+      if (followUp !== undefined) added.push(followUp)
+      answered.get(operation)?.done(true)
+      answered.delete(operation)
+    })
+    for (const followUp of added.sort((a, b) => a.atMs - b.atMs || a.order - b.order)) void deliver(followUp)
+  }
+
+  function isSettled(): boolean {
+    const { followUps, staged, answered } = actionsNow()
+    const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= clock.wallMs()
+    const isBusy = staged !== undefined || (isDue && pauseOf(context.state()) === undefined)
+    return !isBusy && untried === 0 && followUps.outgoing === seen
+  }
+
+  changed()
+  return {
+    changed,
+    beforeWrite(changes) {
+      if (isHeld || !changes.some(({ key, value }) => value !== undefined && key.startsWith(followUpPrefix))) return
+      isHeld = true
+      registration ??= host.register(room)
+      disk.hold(registration.saved)
+    },
+    async registered() {
+      await registration?.saved
+      return !host.isClosing()
+    },
+    async settle() {
+      if (context.isClosed) return
+      changed()
+      await waiters.wait({ check: () => (isSettled() ? ok(undefined) : undefined), over: failed, deadline: settleMs })
+    },
+    stop() {
+      const { followUps, staged } = actionsNow()
+      const nextMs = followUps.outgoing.size > 0 ? 0 : followUps.scheduled?.atMs
+      // The storage may still have follow-ups that this store has ended.
+      const isUnsure = staged !== undefined || supervisor.storage().kind !== 'open'
+      const isBehind = isUnsure || (nextMs !== undefined && nextMs <= clock.wallMs())
+      forgetAnswers()
+      if (nextMs !== undefined) registration ??= host.register(room)
+      registration?.end(isBehind, isBehind ? undefined : nextMs)
+    },
+  }
+}

@@ -1,0 +1,91 @@
+/** Runs a follow-up in another room, as a call by the server itself. The room may be in another process. */
+
+import { entryOf, type WithCalls } from '../../guarantees/actions/calls'
+import { callerFor } from '../../guarantees/actions/handle-caller'
+import { failure } from '../../guarantees/actions/messages'
+import type { Lent } from '../server-stores'
+import type { Lobby } from '../visit'
+import { ignore } from '../waiting'
+import type { FollowUpsHost } from './room-follow-ups'
+
+export interface Targets extends Pick<FollowUpsHost, 'deliver'> {
+  readonly close: () => Promise<void>
+}
+
+/** An open store of a room, or why follow-ups cannot run there. */
+type Found = Pick<Lent, 'opened' | 'release'> | string
+
+interface Target {
+  readonly found: Promise<Found>
+  users: number
+  cancel: () => void
+}
+
+const attemptMs = 10_000
+/** A client of a room in another process has to sync it first, so it is kept for further follow-ups. */
+const keptMs = 5000
+
+export function targets(lobby: Lobby, lend: (room: string) => Promise<Lent>): Targets {
+  const all = new Map<string, Target>()
+
+  async function find(room: string): Promise<Found> {
+    if (!(await lobby.exists(room))) return `There is no room ${room}.`
+    // No generation is empty, so a deleted room stays deleted.
+    const held = await lobby.registry.hold(room, { identity: '' })
+    const { opened, identity } = held.room
+    if (held.room.isGone()) {
+      await held.evict()
+      return opened === undefined && identity !== undefined ? `The room ${room} is deleted.` : find(room)
+    }
+    return opened ? { opened, release: () => held.release() } : lend(room).finally(() => held.release())
+  }
+
+  async function drop(room: string, target: Target): Promise<void> {
+    if (all.get(room) === target) all.delete(room)
+    target.cancel()
+    const found = await target.found.catch(ignore)
+    if (typeof found === 'object') await found.release()
+  }
+
+  return {
+    async deliver({ room = '', action, args, user, operation }) {
+      const target = all.get(room) ?? { found: find(room), users: 0, cancel: ignore }
+      let isUsable = false
+      all.set(room, target)
+      target.cancel()
+      target.users++
+      function leave(): void {
+        if (!isUsable && all.get(room) === target) all.delete(room)
+        if (--target.users > 0) return
+        if (all.get(room) === target) target.cancel = lobby.clock.after(keptMs, () => void drop(room, target), false)
+        else void drop(room, target)
+      }
+      try {
+        const found = await target.found
+        if (typeof found === 'string') return { result: failure(found), done: leave }
+        const { context } = found.opened
+        if (context.isClosed) return { result: undefined, done: leave }
+        const caller = callerFor(context)
+        const outcome = await caller.call(action, args, { operation, user, otherwise: 'queue', deadline: attemptMs })
+        isUsable = !context.isClosed
+        const result =
+          outcome.kind === 'unknown'
+            ? entryOf(context.state<WithCalls>().calls, operation)?.result
+            : { kind: outcome.kind, value: outcome.kind === 'ok' ? undefined : outcome.reason }
+        return {
+          result,
+          done(isSaved) {
+            if (isSaved && !context.isClosed) caller.acknowledge(operation)
+            leave()
+          },
+        }
+      } catch (error) {
+        leave()
+        throw error
+      }
+    },
+    async close() {
+      await Promise.all(Array.from(all, ([room, target]) => drop(room, target)))
+    },
+  }
+}
