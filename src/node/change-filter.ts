@@ -60,7 +60,7 @@ export function shownBy(fields: readonly string[], look: (field: string) => unkn
 
 /**
  * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only whether the peer may
- * change these fields at all.
+ * change these fields at all. Without fields, it asks about any strong or quorum field, also through an action.
  */
 export type ChangeFilter = (change: FilteredChange, isOfRights?: boolean) => string | undefined
 

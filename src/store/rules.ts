@@ -132,8 +132,9 @@ export class RuledAccess implements Access {
     const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
     const peer = this.#known.get(change.from)
     const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
+    const may = isOfRights && change.data.length === 0 ? canChangeAgreed : canChange
     const isAllowed =
-      options.authorize === undefined || grants.every(grant => grant !== undefined && canChange(grant, change))
+      options.authorize === undefined || grants.every(grant => grant !== undefined && may(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
     if (isOfRights) return undefined
     const isBelieved = peer !== undefined && this.#isBelieved(change.from, peer)
@@ -217,6 +218,9 @@ function canChange({ write, strong, members }: Grant, change: FilteredChange): b
     return (write === true || write.length > 0) && data.every(name => includes(write, name))
   return strong === true || (data.length > 0 && data.every(name => strong.includes(name)))
 }
+
+const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
+  [strong, actions].some(names => names === true || names.length > 0)
 
 /** Why a change is rejected by the application's rule. */
 const forbidden = 'It is forbidden by canApply.'

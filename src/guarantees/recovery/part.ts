@@ -13,7 +13,6 @@ import { isAlone, isReliedOn, membersRecord, votersOf } from '../../node/members
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
-import { fieldsIn } from '../../node/replicated/partial-state'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { decodeReport, encodeReport, type RecoveryMessage, recoveryCodec, reportRecord } from './codec'
 import { countOf, includes, type Mark, noWrites, withAllBefore } from './history'
@@ -25,7 +24,6 @@ import {
   forgetPeer,
   informClients,
   keepMark,
-  mayChangeAny,
   numberChanges,
   refusesAsk,
   returnMark,
@@ -50,11 +48,10 @@ const checkTurns = 5
 
 /** Makes the part. `keys` are those of the schema's strong and quorum fields. */
 export function recoveryPart(
-  { sync, isVolatile = false, changeFilter, groups = {} }: NodeOptions,
+  { sync, isVolatile = false, changeFilter }: NodeOptions,
   keys: readonly string[],
 ): Part<WithRecovery, RecoveryMessage, RecoveryRequest, RecoveryTimer> {
   const isReliable = sync?.isReliable === true
-  const fields = keys.flatMap(key => fieldsIn(groups, key))
   return {
     name: 'recovery',
     requests: ['catchUp', 'acceptLoss', 'save', 'inMemory', 'witnessed'],
@@ -87,7 +84,7 @@ export function recoveryPart(
       const voters = votersOf(context.members)
       if (voters.includes(from)) (voters.includes(context.self) ? receiveReport : witness)(context, from, report)
       // Without a storage, the loss of all data at a restart is expected.
-      else if (!isVolatile) checkReturned(context, from, report, () => mayChangeAny(changeFilter, from, fields))
+      else if (!isVolatile) checkReturned(context, from, report, changeFilter)
     },
     timer(context, timer) {
       if (timer[1] === 'catch up') catchUp(context)

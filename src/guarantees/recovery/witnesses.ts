@@ -100,16 +100,17 @@ export function returnMark(context: RecoveryContext, member: string): void {
     sendFirst(context, [member], { history: noWrites, marks: new Map([[member, mark]]), loss: undefined })
 }
 
-/** Stops a sole member if it lacks the write that a client returns. Only a client that may change the data is believed. */
+/** Stops a sole member if it lacks the write that a client returns. It believes clients that may change such data or call actions. */
 export function checkReturned(
   context: RecoveryContext,
   from: string,
   { marks }: Report,
-  mayChange: () => boolean,
+  changeFilter: ChangeFilter | undefined,
 ): void {
   const { history, loss } = context.recovery
   const mark = marks.get(context.self)
-  if (mark === undefined || !isAlone(context) || includes(history, mark) || !mayChange()) return
+  if (mark === undefined || !isAlone(context) || includes(history, mark)) return
+  if (changeFilter?.({ of: 'strong', from, writers: [from], data: [], value: {} }, true) !== undefined) return
   update(context, { history: withFloor(history, Math.min(mark.count, countMax)) })
   if (loss === undefined) lose(context, 'older', from)
 }
@@ -126,11 +127,4 @@ export function refusesAsk(context: RecoveryContext, from: string, message: Node
   if (savedLoss !== undefined)
     send<NodeMessage & { kind: 'refusal'; name: AskName }>(context, from, { to, kind: 'refusal', name })
   return true
-}
-
-/** Returns true if a peer has the permission to change one of these strong or quorum fields. */
-export function mayChangeAny(changeFilter: ChangeFilter | undefined, from: string, fields: readonly string[]): boolean {
-  return fields.some(
-    field => changeFilter?.({ of: 'strong', from, writers: [from], data: [field], value: {} }, true) === undefined,
-  )
 }
