@@ -84,6 +84,8 @@ export interface MessageCodec<Message = NodeMessage> {
   write(to: BlobWriter, message: Message): void
   /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
   read(from: BlobReader, limits: Limits, kind: string | undefined): Message
+  /** Adapts a message for 4cafbd4 and 0ea9a66, before `forEarlier`. */
+  forReleased?(message: Message): Message
   /** Adapts a message for earlier releases, which close the connection at bytes among values. Returns undefined to drop it. */
   forEarlier?(message: Message): Message | undefined
 }

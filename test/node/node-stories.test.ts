@@ -232,7 +232,10 @@ describe('strong data', () => {
     net.ask('bob', add('jam'))
     const read = net.ask('cy', { kind: 'read', key: 'list' })
     const { data } = (read as unknown as { value: Extract<NodeReply, { kind: 'data' }> }).value
-    expect([...(valueIn({ name: 'list', type: List }, data as never) as Iterable<string>)].sort()).toEqual(['jam', 'tea'])
+    expect([...(valueIn({ name: 'list', type: List }, data as never) as Iterable<string>)].sort()).toEqual([
+      'jam',
+      'tea',
+    ])
     expect(valueIn({ name: 'stock', type: register(10) }, {})).toBe(10)
   })
 

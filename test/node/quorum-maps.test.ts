@@ -5,9 +5,17 @@ import { expect, test } from 'vitest'
 import { champGet } from '../../src/core/collections/champ'
 import { decodeLog, encodeLog, type QuorumMessage, quorumCodec } from '../../src/guarantees/quorum/codec'
 import { status } from '../../src/node/status'
+import { lastShort } from '../../src/node/wire/connection-codec'
 import { diceFrom, seed } from '../check/support/dice'
 import { byDepth } from '../support/depth'
-import { encodeMessage, type NodeEvent, type NodeMachine, type NodeRequest, node } from './support/full-node'
+import {
+  connectionCodec,
+  encodeMessage,
+  type NodeEvent,
+  type NodeMachine,
+  type NodeRequest,
+  node,
+} from './support/full-node'
 import { type Network, network, pairOf } from './support/pair'
 
 const options = { eventual: struct({}), causal: struct({}), strong: [], quorum: { seats: quorum(lwwMap<number>()) } }
@@ -56,8 +64,7 @@ test('a member of an earlier release is read and repaired with whole copies', ()
     step(state, event) {
       if (state.self !== 'cy' || event.kind !== 'message' || event.message.to !== 'quorum')
         return machine.step(state, event)
-      const message = quorumCodec.forEarlier?.(event.message as QuorumMessage)
-      return message ? machine.step(state, { ...event, message }) : { state, effects: [] }
+      return machine.step(state, { ...event, message: quorumCodec.forReleased!(event.message as QuorumMessage) })
     },
   }))
   net.cut.add('cy')
@@ -66,6 +73,17 @@ test('a member of an earlier release is read and repaired with whole copies', ()
   net.cut.add('ann')
   expect(sizeAt(net, 'reader')).toBe(old.length + 1)
   expect(heldAt(net, 'cy')).toBe(heldAt(net, 'bob'))
+})
+
+test.each([
+  ['4cafbd4', false],
+  ['0ea9a66', true],
+])('release %s receives a read without versions', (_, isShort) => {
+  const name = { operation: operationId('app', 1), attempt: 1, call: 1 }
+  const plain = { to: 'quorum', kind: 'read', name, epoch: 1, key: 'seats' } as const
+  const codec = connectionCodec(isShort, lastShort())
+  expect(codec.encode({ ...plain, known: [7] })).toEqual(encodeMessage(plain))
+  expect(codec.encode({ ...plain, kind: 'repair', base: 7, copies: [] })).toEqual(encodeMessage(plain))
 })
 
 test('a repair of a version that a member never had is refused', () => {

@@ -182,9 +182,14 @@ export type QuorumMessage =
 export const quorumCodec: MessageCodec<QuorumMessage> = {
   write: writeQuorum,
   read: readQuorum,
+  forReleased(message) {
+    if (message.kind !== 'read' && message.kind !== 'repair') return message
+    // The answer shows the sender of a repair that this member needs whole copies.
+    const { to, name, epoch, key, terms } = message
+    return { to, kind: 'read', name, epoch, key, terms }
+  },
   forEarlier(message) {
-    if ('copies' in message || ('copy' in message && message.copy[0] === 0)) return undefined
-    if (message.kind === 'read') return { ...message, terms: undefined, known: undefined }
+    if ('copy' in message && message.copy[0] === 0) return undefined
     return 'terms' in message ? { ...message, terms: undefined } : message
   },
 }
