@@ -176,7 +176,7 @@ export class OpenStore implements StoreContext, ReportSource {
     const check = () => (this.#isDrained() ? done : undefined)
     const end = () => Promise.all([supervisor.end(), this.relay?.end()])
     const closeEngines = () => engines?.close()
-    // A connected server gets the time to decide about the pending changes.
+    // A connected server gets the time to decide about the pending changes and calls.
     this.#closing ??= (check() ? end() : waiters.wait({ check, over: () => done, deadline: drainMs }).then(end))
       .finally(() => waiters.end('The store was closed.'))
       .then(closeEngines, closeEngines)
@@ -184,8 +184,9 @@ export class OpenStore implements StoreContext, ReportSource {
   }
 
   #isDrained(): boolean {
-    const state = this.state()
-    return !reachesServer(state) || classes.every(of => !hasDots(unsentDots(state, this.plan, of)))
+    const state = this.state<{ readonly calls?: { readonly sentWeight: number } }>()
+    if (!reachesServer(state)) return true
+    return !state.calls?.sentWeight && classes.every(of => !hasDots(unsentDots(state, this.plan, of)))
   }
 }
 

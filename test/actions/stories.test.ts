@@ -1,5 +1,6 @@
 // Actions between one server and its clients, in virtual time. `rooms.test.ts` has rooms, and `races.test.ts` random faults.
 
+import { randomBytes } from 'node:crypto'
 import type { OperationId, Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { action, actionsOf, callsOf, open, rulesOf } from 'meldkit/store'
@@ -125,6 +126,32 @@ describe('a call', () => {
       expect(keysOf(shop, 'server', 'actions/')).toEqual([expect.stringMatching(/^actions\/caller\//)])
     }),
   )
+})
+
+test(
+  'closing a store waits for the results of the calls that it has sent',
+  withShop(async shop => {
+    const { ann, calls } = await connected(shop)
+    const sale = calls.buy(A1)
+    await shop.wait(ann.close())
+    expect(await sale).toMatchObject({ kind: 'ok' })
+    await expect(calls.buy(A1)).rejects.toThrow('closed')
+  }),
+)
+
+test('a call that would make a strong field too large fails alone', async () => {
+  const large = actionsOf(schema)({
+    put: action(z.tuple([z.string(), z.number()]), ({ edit }, [seat, length]) => {
+      edit.revenue.increment()
+      edit.seats.set(seat, { by: randomBytes(length).toString('base64'), until: 0 })
+    }),
+  })
+  const store = await open(schema, { actions: large })
+  const { put } = callsOf<typeof large>(store)
+  const outcomes = await Promise.all([put(['A', 1]), put(['B', 13_000_000]), put(['C', 1])])
+  expect(outcomes).toMatchObject([{ kind: 'ok' }, failure('seats'), { kind: 'ok' }])
+  expect([store.revenue.value, await store.seats.read()]).toMatchObject([2, { value: { size: 2 } }])
+  await store.close()
 })
 
 describe('permissions', () => {

@@ -17,6 +17,7 @@ import { releaseRegisters } from '../strong/direct'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation, withOutgoing } from './follow-ups'
 import { isFollowUp } from './ids'
 import { type Ask, bytesIn, type CallsMessage, doubt, failure, type Result, valueBytesMax } from './messages'
+import { changedRegisters } from './registers'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
 import { type Draft, draftOf, runAction } from './run'
 import { withoutFirst } from './schedule'
@@ -68,7 +69,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   state.followUps = followUps
   const { replicas, deltas, registers } = batch.draft
   if (context.token > token) for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of]) // biome-ignore format: one line
-  releaseRegisters(context, settings.keys, registers)
+  releaseRegisters(context, settings.keys, changedRegisters(registers))
   const staged: Staged = { token: context.token, deltas, replies, ended }
   context.actions = { ...state, staged }
   if (staged.token <= context.saved) publish(context, settings, staged)

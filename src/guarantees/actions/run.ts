@@ -13,10 +13,9 @@ import { merge } from '../../replica/merge'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { type AnyCrdt, fieldView } from '../../types/contract'
 import type { StructState } from '../../types/struct'
-import { valueIn, versionsKnownTo, withChange } from '../strong/field-data'
-import { checkSize, type RegisterValue } from '../strong/register-value'
 import type { Invocation, Planned } from './follow-ups'
 import { bytesIn, failure, type Result, valueBytesMax } from './messages'
+import { editStrong, type FieldEdit, keepStrong, type Registers, registersOf, strongValue } from './registers'
 import type { ActionField, ActionsContext, ActionsSettings } from './state'
 
 /** The data as the actions of one batch have left it. */
@@ -24,8 +23,7 @@ export interface Draft {
   readonly replicas: Record<DataClass, Replica<AnyCrdt>>
   /** The join of the batch's changes in each class. */
   readonly deltas: { [Of in DataClass]?: Delta<AnyCrdt> }
-  /** The registers that the batch has changed. */
-  readonly registers: Map<string, RegisterValue>
+  readonly registers: Registers
   /** The memory outside each class when the batch began. */
   readonly elsewhere: { [Of in DataClass]?: number }
 }
@@ -34,7 +32,12 @@ export interface Draft {
 export function draftOf(context: ActionsContext): Draft {
   const copy = (of: DataClass): Replica<AnyCrdt> =>
     replicaOf(writerIn(context, of, context.life + 1), context[of].sync.replica, emptyDeltaLog())
-  return { replicas: { eventual: copy('eventual'), causal: copy('causal') }, deltas: {}, registers: new Map(), elsewhere: {} } // biome-ignore format: one line
+  return {
+    replicas: { eventual: copy('eventual'), causal: copy('causal') },
+    deltas: {},
+    registers: registersOf(context),
+    elsewhere: {},
+  }
 }
 
 export interface Ran {
@@ -47,7 +50,7 @@ export interface Ran {
 /** What one action has done, before it is checked. */
 interface Edits {
   readonly classes: { [Of in DataClass]?: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>] }
-  readonly registers: Map<string, RegisterValue>
+  readonly strong: FieldEdit[]
 }
 
 const reasonLengthMax = 1000
@@ -163,9 +166,6 @@ function plannedOf(settings: ActionsSettings, given: unknown, nowMs: number, use
 
 const isStrong = ({ datum }: ActionField): boolean => datum.guarantee === 'strong'
 
-const registerIn = ({ strong }: ActionsContext, { registers }: Draft, key: string): RegisterValue =>
-  registers.get(key) ?? strong.acceptors.get(key)?.value?.value ?? {}
-
 /** Returns an object with one property for each field, which is computed when it is read. */
 function byField(context: ActionsContext, { fields }: ActionsSettings, get: (field: ActionField) => unknown): object {
   return new Proxy(
@@ -191,7 +191,7 @@ function byField(context: ActionsContext, { fields }: ActionsSettings, get: (fie
 function valuesOf(context: ActionsContext, settings: ActionsSettings, draft: Draft): object {
   return byField(context, settings, field =>
     field.of === undefined
-      ? valueIn(field, registerIn(context, draft, field.key), versionsKnownTo(context))
+      ? strongValue(draft.registers, field)
       : fieldView(settings.replicated[field.of].type, draft.replicas[field.of].state as StructState, field.at),
   )
 }
@@ -203,13 +203,12 @@ function withEdits(
   draft: Draft,
   work: (edit: object) => void,
 ): Edits {
-  const edits: Edits = { classes: {}, registers: new Map() }
+  const edits: Edits = { classes: {}, strong: [] }
   const mutators = new Map<ActionField | DataClass, unknown>()
   const edit = byField(context, settings, field =>
     field.of === undefined ? mutators.get(field) : Reflect.get(mutators.get(field.of) as object, field.label),
   )
   const options = { now: stampTime(context.clock, context.moment, context.moment.wallMs) }
-  const versions = versionsKnownTo(context)
   const scopes = [...classes.filter(of => settings.fields.some(field => field.of === of)), ...settings.fields.filter(isStrong)] // biome-ignore format: one line
   function enter(depth: number): void {
     const scope = scopes[depth]
@@ -226,24 +225,16 @@ function withEdits(
       if (made[0] !== draft.replicas[scope]) edits.classes[scope] = made
       return
     }
-    const before = registerIn(context, draft, scope.key)
-    const after = withChange(scope, before, recipe, versions)
-    if (after !== before) edits.registers.set(scope.key, combined(before, after, edits.registers.get(scope.key)))
+    const made = editStrong(draft.registers, scope, recipe)
+    if (made !== undefined) edits.strong.push(made)
   }
   enter(0)
   return edits
 }
 
-/** Adds the entries in which `after` differs from `before` to the changes of the other fields of a group. */
-function combined(before: RegisterValue, after: RegisterValue, others: RegisterValue | undefined): RegisterValue {
-  if (others === undefined) return after
-  const kept = Object.entries(others).filter(([name]) => after[name] === before[name])
-  return Object.fromEntries([...kept, ...Object.entries(after).filter(([name, datum]) => datum !== before[name])])
-}
-
-/** Throws if the edits exceed a limit. Returns about the bytes that they add to eventual and causal data. */
+/** Throws if the edits exceed a limit. Returns about the bytes that they add. */
 function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, draft: Draft, edits: Edits): number {
-  let growth = 0
+  let growth = edits.strong.reduce((sum, { bytes }) => sum + bytes / 2, 0)
   for (const of of classes) {
     const [after, delta] = edits.classes[of] ?? []
     if (after === undefined || delta === undefined) continue
@@ -254,13 +245,12 @@ function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, dr
     if (problem !== undefined) throw new Error(problem)
     growth += 2 * bytesOf(type, delta.state)
   }
-  for (const [key, data] of edits.registers) checkSize(registerIn(context, draft, key), data)
   return growth
 }
 
-/** Returns true if eventual or causal data has changed. */
+/** Returns true if eventual or causal data has changed. Throws, and keeps nothing, if a strong field would be too large. */
 function keepEdits({ replicated }: ActionsSettings, draft: Draft, edits: Edits): boolean {
-  for (const [key, data] of edits.registers) draft.registers.set(key, data)
+  keepStrong(draft.registers, edits.strong)
   for (const of of classes) {
     const [after, delta] = edits.classes[of] ?? []
     if (after === undefined || delta === undefined) continue

@@ -15,7 +15,15 @@ import { layoutOfAll, parseDescription } from '../../node/schema/description'
 import { messageBytesDefault } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
-import { type Delta, emptyDelta, emptyDeltaLog, replica, replicaOf, withoutHistory } from '../../replica/replica'
+import {
+  type Delta,
+  emptyDelta,
+  emptyDeltaLog,
+  type Replica,
+  replica,
+  replicaOf,
+  withoutHistory,
+} from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
@@ -216,14 +224,37 @@ export function withChange(
     )
     return next === undefined ? data : withDatum(field, data, next)
   }
+  const open = openField(field, data, versions)
+  const value = view(open.type, open.found) as never
+  const [after] = change(open.type, open.replica, edit => recipe(edit as never, value))
+  return withReplica(field, data, open, after, versions)
+}
+
+/** A field that is not a `register`, as a replica to change with this type. */
+export interface OpenField {
+  readonly type: AnyCrdt
+  readonly found: Delta<AnyCrdt>
+  readonly replica: Replica<AnyCrdt>
+}
+
+export function openField(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): OpenField {
   const found = decoded(field, data, versions)
-  const edited = editedType(type)
-  const value = view(edited, found) as never
-  const before = replicaOf(strongWriter, { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
-  const [after] = change(edited, before, edit => recipe(edit as never, value))
-  if (after === before) return data
+  const replica = replicaOf(strongWriter, { ...found, names: false }, emptyDeltaLog<Delta<AnyCrdt>>())
+  return { type: editedType(field.type), found, replica }
+}
+
+/** Returns the data after any number of changes have made `after` of an open field. */
+export function withReplica(
+  field: TypedField,
+  data: RegisterValue,
+  open: OpenField,
+  after: Replica<AnyCrdt>,
+  versions: OtherVersions | undefined,
+): RegisterValue {
+  const { type } = field
+  if (after === open.replica) return data
   if (!hasRows(type)) return withDatum(field, data, encode(type, withoutHistory(type, after)))
-  const patch = patchBetween(type, found, after)
+  const patch = patchBetween(type, open.found, after)
   return patch === undefined ? data : withPatch(field, data, patch, versions)
 }
 

@@ -35,7 +35,7 @@ export interface RoomFollowUps {
   readonly changed: () => void
   /** Resolves to true once the room has an entry among the due ones, or needs none. */
   readonly registered: () => Promise<boolean>
-  /** Resolves once the due follow-ups have run, or have been tried. */
+  /** Resolves once the waiting calls and the due follow-ups have run, or have been tried. */
   readonly settle: () => Promise<void>
   /** Call it when the store has closed. */
   readonly stop: () => void
@@ -101,9 +101,9 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
   }
 
   function isSettled(): boolean {
-    const { followUps, staged, answered } = actionsNow()
+    const { followUps, staged, answered, waiting } = actionsNow()
     const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= clock.wallMs()
-    const isBusy = staged !== undefined || (isDue && pauseOf(context.state()) === undefined)
+    const isBusy = staged !== undefined || waiting.size > 0 || (isDue && pauseOf(context.state()) === undefined)
     return !isBusy && untried === 0 && followUps.outgoing === seen
   }
 

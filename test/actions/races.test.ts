@@ -1,0 +1,225 @@
+// Clients race for seats in virtual time, while the server crashes, its disk stalls and fails, clients reload and links are cut.
+
+import type { OperationId, Outcome } from 'meldkit'
+import { type Actions, action, actionsOf, callsOf } from 'meldkit/store'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { z } from 'zod'
+import type { Part, StepContext } from '../../src/node/part'
+import { byDepth } from '../support/depth'
+import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
+import { inShop, schema, type User, type World } from './shop'
+
+const Wish = z.object({ seat: z.string(), tag: z.string() })
+
+/** Each call leaves one order with its tag. */
+const actions = actionsOf<typeof schema, User>(schema)({
+  buy: action(Wish, ({ edit, value }, { seat, tag }) => {
+    edit.orders.push(`sold ${seat} ${tag}`)
+    if (edit.seats.has(seat)) throw new Error('Taken')
+    edit.seats.set(seat, { by: tag, until: 0 })
+    edit.sold.set(value.sold + 1)
+    edit.revenue.increment()
+    return value.cart.has(tag)
+  }),
+  hold: action(Wish, ({ now, edit, value, later }, wish) => {
+    if (edit.seats.has(wish.seat)) throw new Error('Taken')
+    edit.seats.set(wish.seat, { by: wish.tag, until: now + 30 })
+    edit.orders.push(`held ${wish.seat} ${wish.tag}`)
+    later({ action: 'release', args: wish, at: now + 30 })
+    return value.cart.has(wish.tag)
+  }),
+  release: action(Wish, ({ edit }, { seat, tag }) => {
+    edit.seats.delete(seat)
+    edit.orders.push(`released ${seat} ${tag}`)
+  }),
+})
+
+interface Made {
+  readonly client: string
+  readonly action: 'buy' | 'hold'
+  readonly seat: string
+  readonly tag: string
+  readonly operation: OperationId
+  readonly outcomes: Outcome<unknown>[]
+  /** True if its client has crashed without a record of it, so that nobody owes it a result. */
+  isLost: boolean
+}
+
+const names = ['ann', 'bob', 'cat']
+
+async function race(shop: World, served: Actions) {
+  const below = (count: number) => (shop.random() >>> 8) % count
+  shop.authorize = id => ({ user: { id }, write: ['cart'], actions: ['buy', 'hold'] })
+  let server = await shop.server({ actions: served })
+  const clients = new Map<string, Awaited<ReturnType<World['client']>>>()
+  for (const name of names) clients.set(name, await shop.client(name))
+  const callsOfClient = (name: string) => callsOf<typeof actions>(clients.get(name)!)
+  const disk = shop.storageOf('server')
+  const made: Made[] = []
+
+  function call(client: string): void {
+    const [store, calls] = [clients.get(client)!, callsOfClient(client)]
+    const wish = { seat: `A${(made.length >> 2) + below(3)}`, tag: `${client}-${made.length}` }
+    const action = below(4) === 0 ? 'hold' : 'buy'
+    store.cart.change(cart => cart.set(wish.tag, 1))
+    const outcome = calls[action](wish, below(2) === 0 ? { otherwise: 'queue' } : { deadline: 5 + below(60) })
+    const each: Made = {
+      client,
+      action,
+      ...wish,
+      operation: calls.pending.at(-1)!.operation,
+      outcomes: [],
+      isLost: false,
+    }
+    made.push(each)
+    void outcome.then(result => store === clients.get(client) && each.outcomes.push(result))
+  }
+
+  async function reload(client: string): Promise<void> {
+    const records = shop.storageOf(client).records()
+    for (const each of made) each.isLost ||= each.client === client && !records.has(`calls/${each.operation}`)
+    clients.delete(client)
+    shop.crash(client)
+    clients.set(client, await shop.client(client))
+  }
+
+  async function restart(): Promise<void> {
+    shop.crash('server')
+    disk.failWith(undefined)
+    disk.release()
+    server = await shop.server({ actions: served })
+  }
+
+  const steps: readonly (readonly [weight: number, step: (client: string) => unknown])[] = [
+    [20, call],
+    [2, reload],
+    [3, restart],
+    [2, client => shop.hub.cut(client, 'server')],
+    [5, client => shop.hub.heal(client, 'server')],
+    [4, disk.hold],
+    [3, disk.release],
+    [1, () => disk.failWith(below(2) === 0 ? new Error('The disk is full.') : undefined)],
+    [2, client => clients.get(client)!.seats.read({ deadline: 50 })],
+  ]
+  const drawn = steps.flatMap(([weight, step]) => Array.from({ length: weight }, () => step))
+  for (let i = 0; i < 100; i++) {
+    const step = drawn[below(drawn.length)]!
+    const done = step(names[below(names.length)]!)
+    if (step === reload || step === restart) await done
+    await shop.pass([0, 1, 1, 2, 4, 15][below(6)]!)
+  }
+
+  // Everything heals. A last crash shows what the disk has.
+  disk.failWith(undefined)
+  disk.release()
+  for (const name of names) shop.hub.heal(name, 'server')
+  const ask = async (each: Made) =>
+    each.outcomes.push(await callsOfClient(each.client).outcome(each.operation, { deadline: '20s' }))
+  await shop.wait(Promise.all(made.map(ask)))
+  await shop.pass(200)
+  await restart()
+  await shop.pass(200)
+  const [seats, sold] = await shop.wait(Promise.all([server.seats.read(), server.sold.read()]))
+  if (seats.kind !== 'ok' || sold.kind !== 'ok') throw new Error('The server does not answer.')
+  const copies = [server, ...clients.values()].map(({ orders, revenue }) => `${revenue.value} ${[...orders.value]}`)
+  return {
+    made,
+    seats: seats.value,
+    counts: [sold.value, server.revenue.value],
+    orders: [...server.orders.value],
+    copies,
+  }
+}
+
+type Ended = Awaited<ReturnType<typeof race>>
+const isOk = ({ outcomes }: Made) => outcomes.some(({ kind }) => kind === 'ok')
+
+/** Each returns what violates it. */
+const properties = {
+  'no seat is sold twice': ({ made, seats }: Ended) =>
+    made.filter(each => each.action === 'buy' && isOk(each) && seats.get(each.seat)?.by !== each.tag),
+  'every sold seat has its order': ({ seats, orders, counts, copies }: Ended) => [
+    ...[...seats].filter(([seat, { by }]) => !orders.includes(`sold ${seat} ${by}`)),
+    ...[...counts, orders.filter(order => order.startsWith('sold')).length].filter(count => count !== seats.size),
+    ...copies.filter(copy => copy !== copies[0]),
+  ],
+  'every call has exactly one result': ({ made, orders }: Ended) =>
+    made.filter(each => {
+      const results = new Set(
+        each.outcomes.flatMap(outcome => (outcome.kind === 'unknown' ? [] : JSON.stringify(outcome))),
+      )
+      const count = orders.filter(order => order.endsWith(` ${each.tag}`)).length
+      const whole = each.action === 'hold' ? 2 : 1
+      if (results.size === 0) return !each.isLost || (count !== 0 && count !== whole)
+      return results.size > 1 || count !== (isOk(each) ? whole : 0)
+    }),
+  'a call runs behind earlier changes': ({ made }: Ended) =>
+    made.filter(({ outcomes }) => outcomes.some(outcome => outcome.kind === 'ok' && outcome.value !== true)),
+}
+type Property = keyof typeof properties
+
+async function violations(time: VirtualTime, seed: number, served: Actions) {
+  const ended = await inShop(time, seed, async shop => {
+    const ended = await race(shop, served)
+    return { ...ended, errors: shop.errors }
+  })
+  const found = Object.entries(properties).flatMap(([name, check]) =>
+    check(ended).length > 0 ? [[name, check(ended)]] : [],
+  )
+  return { ended, found: Object.fromEntries(found) as Partial<Record<Property, unknown>> }
+}
+
+const firstSeed = Number(process.env.MELDKIT_SEED ?? 1)
+
+test.each(Array.from({ length: byDepth(4, 40, 400) }, (_, i) => firstSeed + i))(
+  'the race with the seed %d keeps all properties',
+  inVirtualTime(async (time, seed) => {
+    const { ended, found } = await violations(time, seed, actions)
+    expect([found, ended.errors]).toEqual([{}, []])
+    expect(ended.seats.size).toBeGreaterThan(3)
+  }),
+)
+
+/** Returns actions whose part does something more after each message. `from` is the first effect of that message. */
+const mutant = (after: (context: StepContext, part: Part, from: number) => void): Actions => ({
+  ...actions,
+  serve: instance => settings => {
+    const part = actions.serve(instance)(settings)
+    return {
+      ...part,
+      message(context, ...rest) {
+        const from = context.effects.length
+        part.message?.(context, ...rest)
+        after(context, part, from)
+      },
+    }
+  },
+})
+
+const withoutRecords = (pattern: RegExp) =>
+  mutant(({ effects }, _, from) => {
+    for (const effect of effects.slice(from))
+      if (effect.kind === 'persist' && pattern.test(effect.key)) Object.assign(effect, { value: undefined })
+  })
+
+describe('the race catches a server that', () => {
+  test.each<[string, Property, Actions]>([
+    [
+      'answers before its write has ended',
+      'no seat is sold twice',
+      mutant((context, part) => part.saved?.(context, Infinity)),
+    ],
+    ['leaves causal edits out of its write', 'every sold seat has its order', withoutRecords(/^causal\//)],
+    ['does not save results', 'every call has exactly one result', withoutRecords(/^actions\/result\//)],
+    ['does not save follow-ups', 'every call has exactly one result', withoutRecords(/^actions\/later\//)],
+  ])(
+    '%s, by "%s"',
+    inVirtualTime(async (time, _, property, served) => {
+      const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+      onTestFinished(() => warn.mockRestore())
+      let seed = 0
+      while (++seed <= 30 && !(property in (await violations(time, seed, served)).found));
+      expect(seed).toBeLessThanOrEqual(30)
+    }),
+  )
+})
