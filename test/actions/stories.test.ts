@@ -7,6 +7,7 @@ import { action, actionsOf, callsOf, open, rulesOf } from 'meldkit/store'
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
+import { storeContexts } from '../../src/store/verbs'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 
 const day = 24 * 60 * 60 * 1000
@@ -331,6 +332,31 @@ describe('mistakes', () => {
 
 describe('without a connection', () => {
   test(
+    'to a server of this release, a call fails at once and a queued one waits',
+    withShop(async shop => {
+      const ann = await shop.client('ann')
+      const { inbound } = storeContexts.get(ann.status)!.currentNode().shell
+      inbound.push({ kind: 'connected', peer: 'old', role: 'server', hasOutbox: false })
+      const waited = shop.stopwatch()
+      expect(await shop.wait(callsTo(ann).buy(A1, { deadline: '1m' }))).toEqual(failure('without actions. Update it'))
+      expect(waited()).toBe(0)
+      expect(await shop.wait(callsTo(ann).buy(A1, { ...queue, deadline: 10 }))).toMatchObject(
+        doubt('Update it.*queued'),
+      )
+    }),
+  )
+
+  test(
+    'yet, a call waits for a handshake with a round trip of 2 s',
+    withShop(async shop => {
+      shop.hub.setDelay(1000)
+      const server = await shop.server()
+      expect(await shop.wait(callsTo(await shop.client('ann')).buy(A1))).toMatchObject({ kind: 'ok' })
+      expect(await contentOf(shop, server)).toEqual(oneSale)
+    }),
+  )
+
+  test(
     'a call fails, and never runs',
     withShop(async shop => {
       const calls = callsTo(await shop.client('ann'))
@@ -513,7 +539,10 @@ describe('the storage of the server', () => {
     withShop(async shop => {
       const { server, ann, calls } = await connected(shop)
       const seen: unknown[] = []
-      ann.sold.subscribe(({ value }) => value && seen.push(value))
+      for (const store of [server, ann]) {
+        store.sold.subscribe(({ value }) => value && seen.push(value))
+        store.seats.subscribe(({ value }) => value?.size && seen.push(value))
+      }
       await shop.pass(100)
       shop.storageOf('server').hold()
       const sale = calls.buy(A1)
@@ -613,6 +642,26 @@ describe('the storage of the server', () => {
     }),
   )
 })
+
+test(
+  'a backup of a store has its results and follow-ups, and nothing of a call that is not saved',
+  withShop(async shop => {
+    const { server, calls } = await connected(shop)
+    const late = { action: 'note', args: 'late', at: shop.clock.wallMs() + 5000 }
+    const { outcome } = await withLostResult(shop, () => calls.plan([late]))
+    const bob = callsTo(await shop.client('bob'))
+    shop.storageOf('server').hold()
+    const unsaved = bob.plan([late])
+    await shop.pass(100)
+    await server.backup(shop.storageOf('copy'))
+    shop.crash('server')
+    const restored = await shop.server({ storage: shop.storageOf('copy') })
+    shop.hub.heal('ann', 'server')
+    expect(await shop.wait(Promise.all([outcome, unsaved]))).toMatchObject([{ kind: 'ok' }, { kind: 'ok' }])
+    await shop.pass(5000)
+    expect([restored.revenue.value, [...restored.orders.value]]).toEqual([2, ['ann late', 'bob late']])
+  }),
+)
 
 describe('a follow-up', () => {
   test.each([0, holdMs / 2, 2 * holdMs])(

@@ -70,7 +70,8 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   const { replicas, deltas, registers } = batch.draft
   if (context.token > token) for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of]) // biome-ignore format: one line
   releaseRegisters(context, settings.keys, changedRegisters(registers))
-  const staged: Staged = { token: context.token, deltas, replies, ended }
+  const before = { results: context.actions.results, followUps: context.actions.followUps }
+  const staged: Staged = { token: context.token, deltas, replies, ended, before }
   context.actions = { ...state, staged }
   if (staged.token <= context.saved) publish(context, settings, staged)
 }

@@ -95,7 +95,10 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
 }
 
 function request(context: CallsContext, options: NodeOptions, asked: CallsRequest): void {
-  if (asked.kind === 'adopt') for (const call of asked.calls) take(context, options, call)
+  if (asked.kind === 'adopt')
+    // Without the storage, another tab has it now, and so the same calls.
+    for (const call of asked.calls)
+      take(context, options, { ...call, isShared: call.isShared || (options.isVolatile === true && isDurable(call)) })
   else if (asked.kind === 'call') {
     take(context, options, asked.call)
     dropOldResults(context)

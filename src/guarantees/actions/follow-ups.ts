@@ -2,15 +2,15 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { Json } from '../../core/codec/value'
-import { type Champ, champDelete, champSet, emptyChamp } from '../../core/collections/champ'
+import { type Champ, champDelete, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
 import { number, optional, recordOf } from '../../node/wire/formats'
 import { followUpId, isCallId } from './ids'
 import { json, text } from './messages'
-import { encodeRecord, readRecords } from './records'
-import { type Schedule, withItem } from './schedule'
+import { encodeRecord, readRecords, type StoredRecord } from './records'
+import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** An action with its arguments. */
 export interface Invocation {
@@ -90,6 +90,13 @@ export function withOutgoing(followUps: FollowUps, added: readonly FollowUp[], e
   for (const each of added) outgoing = champSet(outgoing, each.operation, each)
   for (const each of ended) outgoing = champDelete(outgoing, each.operation)
   return { ...followUps, outgoing }
+}
+
+/** Returns all records, for a backup. */
+export function followUpRecords({ scheduled, outgoing }: FollowUps): readonly StoredRecord[] {
+  const all = Array.from(champEntries(outgoing), ([, followUp]) => followUp)
+  for (let left = scheduled; left !== undefined; left = withoutFirst(left)) all.push(left.item)
+  return all.map(each => ({ key: followUpPrefix + each.operation, value: encodeRecord<Stored>(format, each) }))
 }
 
 export function loadFollowUps(context: StepContext, start: NodeStart): FollowUps {

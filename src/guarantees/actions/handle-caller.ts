@@ -33,8 +33,11 @@ export interface Caller {
   readonly acknowledge: (operation: OperationId) => void
 }
 
-/** Without a deadline, a call waits this long for a connection: before it is sent, and after. */
-const [connectMs, reconnectMs] = [5000, 30_000]
+/** Without a deadline, a call waits this long while its store is connecting, or if it was sent before. */
+const connectingMs = 30_000
+/** The same if the transports do not tell whether they are connecting. */
+const absentMs = 5000
+const lookMs = 50
 
 const none: readonly PendingCall[] = /* @__PURE__ */ Object.freeze([])
 
@@ -45,6 +48,8 @@ function newCaller(context: StoreContext): Caller {
   /** Queued calls have a caller of their own, since acknowledging one acknowledges all earlier ones. */
   const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
   let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
+
+  let isLooking = false
 
   const callsNow = (): Calls | undefined => context.state<Partial<WithCalls>>().calls
   const request = (asked: CallsRequest): void => void context.currentNode().shell.request({ ...asked, to: 'calls' } as CallsRequest) // biome-ignore format: one line
@@ -91,32 +96,32 @@ function newCaller(context: StoreContext): Caller {
     return entry?.isSent === false ? failed(reason) : unknown(operation, reason)
   }
 
-  function wait(ask: Ask, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
-    const { operation } = ask
-    let cancel: (() => void) | undefined
-    let isLate = false
-    function check(): Outcome<unknown> | undefined {
-      const entry = entryNow(operation)
-      if (entry?.result !== undefined) return outcomeOf(operation, entry.result)
-      if (ask.isQueued || entry?.ask.isQueued) return undefined
-      const route = routeOf(context.state())
-      if (route.server !== undefined) {
-        cancel?.()
-        cancel = undefined
-        return undefined
-      }
-      if (route.isFinal || isLate || (deadline === undefined && !entry?.isSent && hasFailedToConnect(context)))
-        return giveUp(ask, '')
-      if (deadline === undefined) cancel ??= clock.after(entry?.isSent ? reconnectMs : connectMs, late, true)
-      return undefined
-    }
-    function late(): void {
-      isLate = true
+  /** Transports report no failed attempts, so waiting calls look at them. One timer serves all. */
+  function lookLater(): void {
+    if (isLooking) return
+    isLooking = true
+    const look = (): void => {
+      isLooking = false
       waiters.settle()
     }
-    const outcome = waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal })
-    void outcome.then(() => cancel?.())
-    return outcome
+    clock.after(lookMs, look, false)
+  }
+
+  function wait(ask: Ask, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
+    let awayMs: number | undefined
+    function check(): Outcome<unknown> | undefined {
+      const entry = entryNow(ask.operation)
+      if (entry?.result !== undefined) return outcomeOf(ask.operation, entry.result)
+      if (ask.isQueued || entry?.ask.isQueued) return undefined
+      const route = routeOf(context.state())
+      awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
+      if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
+      const limitMs = route.isFinal ? 0 : entry?.isSent ? connectingMs : patienceMs(context)
+      if (clock.monotonicMs() - (awayMs as number) >= limitMs) return giveUp(ask, '')
+      lookLater()
+      return undefined
+    }
+    return waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal })
   }
 
   return {
@@ -177,5 +182,11 @@ function checkOperation(what: string, operation: unknown): void {
   })
 }
 
-const hasFailedToConnect = ({ isWaitedFor, refusals }: StoreContext): boolean =>
-  !isWaitedFor || refusals.problem() !== undefined
+/** Returns how long a call that was not sent waits for a connection. */
+function patienceMs(context: StoreContext): number {
+  const { shell, peers } = context.currentNode()
+  if (!context.isWaitedFor || context.refusals.problem() !== undefined) return 0
+  const { upstream } = shell.state.outbox
+  const isGreeting = upstream !== undefined || [...peers.links.all].some(({ stage }) => stage !== 'open')
+  return isGreeting ? connectingMs : absentMs
+}

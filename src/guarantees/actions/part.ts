@@ -7,10 +7,10 @@ import type { Mutable, Part } from '../../node/part'
 import type { ReplicatedSettings } from '../../node/replicated/settings'
 import { claimRegisters, holdsRegisters } from '../strong/direct'
 import { pauseOf, publish, runBatch } from './batch'
-import { loadFollowUps, noFollowUps } from './follow-ups'
+import { followUpRecords, loadFollowUps, noFollowUps } from './follow-ups'
 import { isFollowUp } from './ids'
 import type { ActionsMessage, Result } from './messages'
-import { acknowledge, loadResults, noResults, saveResults } from './results'
+import { acknowledge, loadResults, noResults, resultRecords, saveResults } from './results'
 import type { ActionsContext, ActionsHost, ActionsSettings, ActionsState, WithActions } from './state'
 import { addCall, dropCalls } from './waiting'
 
@@ -25,6 +25,8 @@ export type ActionsRequest =
   | { readonly kind: 'answered'; readonly operation: OperationId; readonly result: Result }
   | { readonly kind: 'save' }
 
+/** More than the callers that a store keeps. It bounds the work that one message causes. */
+const acksMax = 1024
 /** The wall clock may jump, so a timer for a follow-up runs at most this long. */
 const timerMsMax = 60_000
 
@@ -77,6 +79,11 @@ export function actionsPart(
       const { outgoing } = (before as unknown as WithActions).actions.followUps
       if (outgoing !== followUps.outgoing || isReady(context, settings)) host.notify()
     },
+    // The data of a backup lacks the batch in flight.
+    backup({ actions }) {
+      const { results, followUps } = actions.staged?.before ?? actions
+      return [...resultRecords(results), ...followUpRecords(followUps)]
+    },
     bytes: ({ actions }) => actions.results.bytes + actions.followUps.bytes + actions.waitingBytes,
   }
 }
@@ -101,7 +108,8 @@ function receive(context: WithActions, settings: ActionsSettings, from: string, 
   const rights = acks.length > 0 ? settings.rightsOf(from) : undefined
   if (rights !== undefined) {
     const results = { ...draft.results }
-    for (const operation of acks) if (rights.isTrusted || !isFollowUp(operation)) acknowledge(results, operation)
+    for (const operation of acks.slice(0, acksMax))
+      if (rights.isTrusted || !isFollowUp(operation)) acknowledge(results, operation)
     draft.results = results
   }
   if (ask !== undefined && !settings.isStopped()) addCall(draft, from, ask)

@@ -11,6 +11,11 @@ const mark = 0x61637431
 export const encodeRecord = <Value>(format: Format<Value>, value: Value): Uint8Array =>
   checked(mark, to => format.write(to, value))
 
+export interface StoredRecord {
+  readonly key: string
+  readonly value: Uint8Array
+}
+
 /** A record, by the rest of its key. Its value is undefined if it is damaged. */
 export type Found<Value> = readonly [name: string, value: Value | undefined, bytes: number]
 

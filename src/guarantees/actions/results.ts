@@ -21,7 +21,7 @@ import type { Mutable, StepContext } from '../../node/part'
 import { listOf, number, optional, recordOf } from '../../node/wire/formats'
 import { isCallId, isFollowUp, rememberedMs, startOf } from './ids'
 import { doubt, type Result, resultFormat, text } from './messages'
-import { encodeRecord, readRecords } from './records'
+import { encodeRecord, readRecords, type StoredRecord } from './records'
 import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** A result, and who may see it. */
@@ -178,6 +178,18 @@ export function forgetExpired(draft: Draft, nowMs: number): void {
 export function saveResults(context: StepContext, results: Results): Results {
   champEach(results.unsaved, (bytes, key) => persist(context, key, bytes ?? undefined))
   return { ...results, unsaved: emptyChamp() }
+}
+
+/** Returns all records, for a backup. */
+export function resultRecords({ callers, forgottenMs }: Results): readonly StoredRecord[] {
+  const records = forgottenMs < 0 ? [] : [{ key: forgottenKey, value: encodeRecord(number, forgottenMs) }]
+  champEach(callers, ({ floor, results }, name) => {
+    records.push({ key: callerPrefix + name, value: encodeRecord(number, floor) })
+    champEach(results, (kept, at) =>
+      records.push({ key: `${resultPrefix}${name}/${at}`, value: encodeRecord(keptFormat, kept) }),
+    )
+  })
+  return records
 }
 
 /** A damaged record never lets a call run again. */

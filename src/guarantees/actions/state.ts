@@ -92,6 +92,7 @@ export interface Staged {
   readonly replies: ReadonlyMap<string, Reply>
   /** The follow-ups for other rooms that it has ended. */
   readonly ended: readonly FollowUp[]
+  readonly before: { readonly results: Results; readonly followUps: FollowUps }
 }
 
 export interface ActionsState {

@@ -47,6 +47,9 @@ const settleMs = 30_000
 
 export const hasFollowUps = (keys: Iterable<string>): boolean => [...keys].some(key => key.startsWith(followUpPrefix))
 
+/** Returns the time of the next follow-up; undefined if there is none. */
+const nextMsIn = ({ outgoing, scheduled }: FollowUps): number | undefined => (outgoing.size > 0 ? 0 : scheduled?.atMs)
+
 export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk, context: OpenStore): RoomFollowUps {
   const { clock, waiters, supervisor } = context
   const actionsNow = () => context.state<WithActions>().actions
@@ -117,6 +120,8 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
       disk.hold(registration.saved)
     },
     async registered() {
+      // A storage that was opened again may have the follow-ups of another process.
+      if (nextMsIn(actionsNow().followUps) !== undefined && !context.isClosed) registration ??= host.register(room)
       await registration?.saved
       return !host.isClosing()
     },
@@ -127,7 +132,7 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
     },
     stop() {
       const { followUps, staged } = actionsNow()
-      const nextMs = followUps.outgoing.size > 0 ? 0 : followUps.scheduled?.atMs
+      const nextMs = nextMsIn(followUps)
       // The storage may still have follow-ups that this store has ended.
       const isUnsure = staged !== undefined || supervisor.storage().kind !== 'open'
       const isBehind = isUnsure || (nextMs !== undefined && nextMs <= clock.wallMs())
