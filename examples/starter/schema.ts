@@ -1,17 +1,15 @@
-import { addWinsSet, causal, eventual, presence, register, strong, text, weak } from 'meldkit'
+import { causal, eventual, lwwMap, presence, strong, text, weak } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 
-export const names = ['kitchen', 'garden']
+export const shows = ['jazz', 'opera']
+export const seatIds = Array.from({ length: 2000 }, (_, i) => `${Math.floor(i / 50) + 1}-${(i % 50) + 1}`)
+export const price = 25
+
 export const schema = {
-  list: eventual(addWinsSet<string>()), // works offline
-  note: causal(text()),
+  seats: strong(lwwMap<{ by: string; until?: number }>()), // never sold twice; a hold has `until`
+  orders: eventual(lwwMap<{ by: string; seats: string[]; total: number }>()),
+  note: causal(text()), // works offline
   here: weak(presence<string>()), // ends with the tab
-  stock: strong(register(5)), // never sold twice
 }
 
-// The server enforces these rules, and the page previews them.
-export const rules = rulesOf(schema, {
-  list: ({ after }) => after.size <= 10 || 'The list is full',
-  here: ({ user, after }) => after === user || 'Use your own name',
-  stock: ({ before, after }) => (after === before - 1 && after >= 0) || 'Sold out',
-})
+export const rules = rulesOf(schema, { here: ({ user, after }) => after === user || 'Use your own name' })

@@ -5,7 +5,8 @@ import express from 'express'
 import { rooms } from 'meldkit/rooms'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { checkToken, issueToken } from 'meldkit/store'
-import { names, rules, schema } from './schema'
+import { actions } from './actions'
+import { rules, schema, shows } from './schema'
 
 const { PORT = '8080', PASSWORD = 'open sesame' } = process.env
 const db = new ClassicLevel('data')
@@ -27,13 +28,14 @@ const server = await rooms(schema, {
   server: http,
   path: '/rooms',
   rules,
-  exists: room => names.includes(room),
+  actions,
+  exists: room => shows.includes(room),
   storage: room => levelStorage(db.sublevel(room)),
   async authorize(request) {
     // Guests change nothing, and do not receive deleted text.
     if (request.credentials === '' && !request.name.includes(':')) return { history: false }
     const granted = await checkToken(secret, request, ({ user, exp }) => {
-      return { user, until: exp * 1000, write: true, strong: true }
+      return { user, until: exp * 1000, write: ['note', 'here'], actions: true }
     })
     return typeof granted === 'string' ? { refuse: 'Sign in again', retry: false } : granted
   },

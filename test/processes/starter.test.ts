@@ -13,11 +13,11 @@ import { distName, entries } from '../../scripts/entries.mjs'
 import { freePorts } from '../../scripts/servers/ports'
 import { root } from '../support/source'
 
-const files = ['index.html', 'page.tsx', 'schema.ts', 'server.ts', 'package.json', 'tsconfig.json']
+const files = ['index.html', 'page.tsx', 'actions.ts', 'schema.ts', 'server.ts', 'package.json', 'tsconfig.json']
 const read = (file: string): string => readFileSync(join(root, 'examples/starter', file), 'utf8')
 
-test('its server, schema and page have less than 200 lines', () => {
-  expect(files.slice(0, 4).map(read).join('').split('\n').length).toBeLessThan(200)
+test('its server, schema, actions and page have less than 250 lines', () => {
+  expect(files.slice(0, 5).map(read).join('').split('\n').length).toBeLessThan(250)
 })
 
 /** Copies the starter, and builds the entry points that it imports: dist/ may be in the making. */
@@ -46,7 +46,7 @@ async function install(): Promise<string> {
 const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
 
 test.skipIf(isMissing || process.platform === 'win32')(
-  'two users and a guest share notes, and the server restarts',
+  'two users hold and order seats, a guest watches, and the server restarts',
   { timeout: 300_000 },
   async () => {
     const [folder, [port]] = await Promise.all([install(), freePorts(1)])
@@ -55,8 +55,12 @@ test.skipIf(isMissing || process.platform === 'win32')(
       PORT: `${port}`,
       PATH: `${join(root, 'node_modules/.bin')}${delimiter}${process.env.PATH}`,
     }
-    async function start(command: string): Promise<ChildProcess> {
-      const child = spawn(command.replace(/node (\S+)$/, 'exec node $1'), { cwd: folder, env, shell: true })
+    async function start(command: string, more = {}): Promise<ChildProcess> {
+      const child = spawn(command.replace(/node (\S+)$/, 'exec node $1'), {
+        cwd: folder,
+        env: { ...env, ...more },
+        shell: true,
+      })
       onTestFinished(() => void child.kill('SIGKILL'))
       await once(child.stdout, 'data')
       return child
@@ -66,14 +70,14 @@ test.skipIf(isMissing || process.platform === 'win32')(
     onTestFinished(() => browser.close())
     const errors: unknown[] = []
     const says = (page: Page, text: string) => expect.poll(() => page.locator('main').innerText()).toContain(text)
-    async function visit(user?: string, room = 'kitchen'): Promise<Page> {
+    async function visit(user?: string, room = 'jazz'): Promise<Page> {
       const page = await browser.newPage()
       page.on('pageerror', error => errors.push(error))
       await page.goto(`http://127.0.0.1:${port}/?room=${room}`)
       if (user === undefined) return page
       await page.fill('[name=user]', user)
       await page.fill('[name=password]', 'open sesame')
-      await page.click('button')
+      await page.click('text="Sign in"')
       await says(page, 'Sign out')
       return page
     }
@@ -81,23 +85,48 @@ test.skipIf(isMissing || process.platform === 'win32')(
     await says(guest, 'Here: Ann, Bob')
     await ann.fill('textarea', 'green tea')
     await expect.poll(() => guest.inputValue('textarea')).toBe('green tea')
-    expect([await guest.isEditable('textarea'), await guest.isEnabled('[name=item]')]).toEqual([false, false])
-    for (let i = 0; i <= 10; i++) {
-      await bob.fill('[name=item]', `item ${i}`)
-      await bob.press('[name=item]', 'Enter')
-    }
-    await says(bob, 'The list is full')
-    await says(guest, 'item 9')
-    await bob.click('text=Buy one')
-    await says(guest, 'Stock: 4')
+    const seat = (page: Page, title: string) => page.locator(`[title="${title}"]`)
+    await says(guest, '2000 free')
+    expect(await guest.locator('fieldset button').count()).toBe(2000)
+    expect([await guest.isEditable('textarea'), await seat(guest, '1-1 free').isEnabled()]).toEqual([false, false])
 
-    server.kill('SIGTERM')
-    await once(server, 'exit')
-    await says(guest, 'Stock: checking')
+    // Ann holds three seats and returns one. Bob gets only that one.
+    for (const id of ['1-1', '1-2', '40-50']) await seat(ann, `${id} free`).click()
+    await says(ann, 'Order for $75')
+    expect(await ann.locator('aside').innerText()).toMatch(/Seat 1-1 is held for (2:0|1:\d)\d/)
+    await seat(bob, '1-2 held').click()
+    await says(bob, 'Seat 1-2 is taken')
+    await seat(ann, '40-50 held').click()
+    await seat(bob, '40-50 free').click()
+    await says(ann, 'Order for $50')
+    await ann.click('text=Order for')
+    await says(ann, 'Order 1: 1-1, 1-2 for $50')
+    await seat(guest, '1-2 sold').waitFor()
+    await says(guest, '1997 free')
+
+    async function stop(child: ChildProcess): Promise<void> {
+      child.kill('SIGKILL')
+      await once(child, 'exit')
+      await says(ann, 'Offline')
+    }
+    await stop(server)
+    await guest.locator('fieldset.stale [title="1-2 sold"]').waitFor()
+    await seat(ann, '2-1 free').click()
+    await expect.poll(() => ann.locator('output').innerText()).toMatch(/not connected/i)
     await ann.fill('textarea', 'green tea, offline')
-    await start('node build/server.js')
-    await says(guest, 'Stock: 4')
+    const second = await start('node build/server.js', { HOLD_SECONDS: '5' })
     await expect.poll(() => guest.inputValue('textarea')).toBe('green tea, offline')
+
+    // Bob's hold has survived. Ann's new one ends by itself, although the server is killed again.
+    await says(bob, 'Online')
+    await bob.click('text=Order for $25')
+    await says(bob, 'Order 2: 40-50 for $25')
+    await seat(ann, '2-1 free').click()
+    await says(ann, 'Seat 2-1 is held')
+    await stop(second)
+    await start('node build/server.js')
+    await seat(ann, '2-1 free').waitFor()
+    await says(ann, '1997 free')
     await says(await visit(undefined, 'cellar'), 'there is no such room')
     expect(errors).toEqual([])
   },
