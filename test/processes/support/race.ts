@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { on, once } from 'node:events'
 import { checkLinearizable, type History, historyRecorder, illegal, type Model, verdictText } from 'meldkit/check'
-import { callsOf, type Outcome, open, type Store } from 'meldkit/store'
+import { type AskOptions, callsOf, open, type Store } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
@@ -110,7 +110,7 @@ export async function race(count: number, ...args: [kind: 'level' | 'postgres', 
     const ticket = `direct ${++tickets}`
     for (let isOpen = false; ; isOpen = true) {
       const call = recorder.invoke(who, { name: 'change', key: seat, input: ticket })
-      const buy = (options: object): Promise<Outcome<boolean>> =>
+      const buy = (options: AskOptions) =>
         store.seats.change((edit, seats) => {
           if (!seats.has(seat)) edit.set(seat, ticket)
           return (seats.get(seat) ?? ticket) === ticket
