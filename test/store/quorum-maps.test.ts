@@ -334,3 +334,77 @@ test.each(Object.keys(types))(
     }
   }),
 )
+
+describe('after a reload without a connection', () => {
+  const Board = { ...Hall, motd: m.quorum(m.register('')), votes: m.quorum(m.pnCounter()) }
+
+  async function reloaded(world: World) {
+    const [a, viewer] = [await world.openWith(Board, 'a', sole), await world.openWith(Board, 'viewer', sole)]
+    await world.fill(a.seats, size)
+    const backup = new Map(world.disk('a').records())
+    for (const handle of [viewer.seats, viewer.exact, viewer.motd, viewer.votes]) handle.subscribe(() => {})
+    await world.pass(1500)
+    const traffic = await world.trafficOf(() => world.sell(a.seats, 'x'))
+    expect(traffic('viewer').saved).toBeLessThan(500)
+    await world.ok(a.motd.write('tea'))
+    await world.ok(a.votes.change(votes => votes.increment(3)))
+    await world.pass(500)
+    await world.wait(viewer.close())
+    world.hub.cut('a', 'viewer')
+    return { a, backup, viewer: await world.openWith(Board, 'viewer', sole) }
+  }
+
+  test(
+    'the last values are stale, and a map becomes current with the rows that it lacks',
+    inHall(async world => {
+      const { a, viewer } = await reloaded(world)
+      expect([viewer.motd.value, viewer.votes.value, viewer.exact.value]).toMatchObject([
+        { kind: 'stale', value: 'tea' },
+        { kind: 'stale', value: 3 },
+        { kind: 'stale', value: { size: 0 } },
+      ])
+      viewer.seats.subscribe(() => {})
+      await world.sell(a.seats, 'y')
+      await world.pass(10_000)
+      const { kind, value } = viewer.seats.value
+      expect([kind, value?.size]).toEqual(['stale', size + 1])
+      const traffic = await world.trafficOf(() => world.part('heal', 'a', ['viewer']).then(() => world.pass(3000)))
+      expect([viewer.seats.value.kind, viewer.seats.value.value?.size]).toEqual(['current', size + 2])
+      expect(viewer.seats.value.value?.get('x')).toBe(value?.get('x'))
+      expect(traffic('viewer').received + traffic('viewer').saved).toBeLessThan(fewBytes)
+    }),
+  )
+
+  test(
+    'a saved row that the member has lost is dropped',
+    inHall(async world => {
+      const { a, viewer, backup } = await reloaded(world)
+      await world.wait(a.close())
+      await world.restore('a', backup)
+      const restored = await world.openWith(Board, 'a', sole)
+      await world.part('heal', 'a', ['viewer'])
+      await world.pass(3000)
+      await world.wait(restored.members.acceptLoss())
+      expect((await world.ok(viewer.seats.read())).has('x')).toBe(false)
+      expect((await world.ok(restored.seats.read())).has('x')).toBe(false)
+    }),
+  )
+
+  test(
+    'a value of another type is not shown, and one with other record fields is',
+    inHall(async world => {
+      const title = m.lwwRegister('')
+      const Old = { cards: m.quorum(m.orMap(m.struct({ title }))), motd: Board.motd }
+      const New = { cards: m.quorum(m.orMap(m.struct({ title, likes: m.pnCounter() }))), motd: Board.votes }
+      const [a, viewer] = [await world.openWith(Old, 'a', sole), await world.openWith(Old, 'viewer', sole)]
+      await world.ok(a.cards.change(cards => cards.at('1').title.set('tea')))
+      await world.ok(a.motd.write('tea'))
+      for (const handle of [viewer.cards, viewer.motd]) handle.subscribe(() => {})
+      await world.pass(1500)
+      await world.wait(viewer.close())
+      const updated = await world.openWith(New, 'viewer', { ...sole, peers: [] })
+      expect(updated.motd.value.kind).toBe('pending')
+      expect(updated.cards.value.value?.get('1')).toEqual({ title: 'tea', likes: 0 })
+    }),
+  )
+})

@@ -19,6 +19,14 @@ export interface Saveable<V> {
   readonly show: (data: RegisterValue) => V
 }
 
+/** Returns true if the last value of a field is saved. A sole member can always read its own data. */
+export function isSaved(context: StoreContext, field: Field): boolean {
+  const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
+  return (
+    !context.isClosed && context.currentNode().disk.found !== undefined && (isInEngine || !isAlone(context.state()))
+  )
+}
+
 /** Reads a field for its subscribers, and saves the result. */
 export async function readAndSave<V>(
   context: StoreContext,
@@ -28,10 +36,7 @@ export async function readAndSave<V>(
 ): Promise<Outcome<V>> {
   return mapOutcome(await read(options), data => {
     const value = show(data)
-    const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
-    // A sole member can always read its own data.
-    const isNeeded = context.currentNode().disk.found !== undefined && (isInEngine || !isAlone(context.state()))
-    if (isNeeded && !context.isClosed) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
+    if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
     return value
   })
 }

@@ -8,8 +8,11 @@
 import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
 import { champGet, champSet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
+import { schemasOf } from '../../node/schema/state'
 import type { Versioning } from '../../quorum/versioning'
 import type { AnyCrdt } from '../../types/contract'
+import { lastValueOf, type WithLastValues } from '../live/last-values'
+import { ifReadable } from './copy'
 import {
   changesBeyond,
   extended,
@@ -20,7 +23,8 @@ import {
   type Version,
   versionWith,
 } from './history'
-import type { Answered, Cache, QuorumContext } from './state'
+import { heldInEntries } from './last-value'
+import type { Answered, Cache, QuorumContext, QuorumDatum } from './state'
 
 /** The answer of a member, as a round counts it. */
 export interface Finding {
@@ -46,15 +50,24 @@ function putMember(context: QuorumContext, key: string, cache: Cache, member: st
   put(context, key, { ...cache, members: new Map(cache.members).set(member, answered) })
 }
 
-/** Returns the cache of a field. That of a member starts from its own copy. */
-function cacheOf(context: QuorumContext, key: string, type: AnyCrdt): Cache {
+/**
+ * Returns the cache of a field. It starts from a member's own copy, or else from the last value that was saved for
+ * subscribers.
+ */
+function cacheOf(context: QuorumContext, key: string, datum: QuorumDatum): Cache {
   const known = champGet(context.quorum.caches, key)
   if (known !== undefined) return known
-  const history = champGet(context.quorum.kept, key)?.history
-  const own = history && { seen: history.seen, hash: history.hash }
-  const cache = history && own ? { history, members: new Map([[context.self, own]]), assumed: own } : emptyCache(type)
-  put(context, key, cache)
-  return cache
+  const own = champGet(context.quorum.kept, key)?.history
+  const saved = lastValueOf(context as Partial<WithLastValues>, key)
+  const history =
+    own ??
+    (saved && ifReadable(() => heldInEntries(datum, saved, schemasOf(context)))?.history) ??
+    historyOf(datum.declared.type)
+  const assumed = { seen: history.seen, hash: history.hash }
+  // A saved value counts as every member's last answer, so it is dropped if one of them lacks it.
+  const members = new Map((own ? [context.self] : saved ? votersOf(context.members) : []).map(name => [name, assumed]))
+  put(context, key, { history, members, assumed })
+  return { history, members, assumed }
 }
 
 /** Returns the versions after which a member is asked for changes. The cache contains them. */
@@ -65,8 +78,8 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
 }
 
 /** Returns their hashes. */
-export const knownFor = (context: QuorumContext, key: string, type: AnyCrdt, member: string): readonly number[] =>
-  basesOf(cacheOf(context, key, type), member).map(({ hash }) => hash)
+export const knownFor = (context: QuorumContext, key: string, datum: QuorumDatum, member: string): readonly number[] =>
+  basesOf(cacheOf(context, key, datum), member).map(({ hash }) => hash)
 
 /** Adds an acknowledged change to the cache, if the field has one, so that members need not send it back. */
 export function addWritten(
@@ -102,11 +115,12 @@ export interface Answer {
 export function receiveAnswer(
   context: QuorumContext,
   key: string,
-  type: AnyCrdt,
+  datum: QuorumDatum,
   member: string,
   { hash, isWhole, isLate, rows }: Answer,
 ): Finding | 'outdated' | 'reset' {
-  const cache = cacheOf(context, key, type)
+  const { type } = datum.declared
+  const cache = cacheOf(context, key, datum)
   const last = cache.members.get(member)
   const bases = basesOf(cache, member)
   const known = [cache.history, ...bases].find(version => version.hash === hash)

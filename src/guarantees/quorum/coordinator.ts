@@ -210,7 +210,7 @@ function found(
   }
   if (made !== undefined) addWritten(context, key, datum.declared.type, made.copy as Rows, outcome.by ?? [])
   if (made !== undefined || work.recipe === undefined) {
-    const shown = made === undefined ? copies.shown(copy) : made.shown
+    const shown = made !== undefined ? made.shown : work.wantsCopy ? held : copies.shown(copy)
     finish(context, data, run, ok({ kind: 'shown', value: shown }, answers))
     return
   }

@@ -2,6 +2,8 @@
 
 import { invariant, named, show } from '../../core/base/error'
 import { mapOutcome, type Outcome } from '../../core/base/outcome'
+import type { NodeReply } from '../../node/node-event'
+import { schemasOf } from '../../node/schema/state'
 import { askMembers } from '../../store/ask-members'
 import { checkFunction, guard, type StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
@@ -12,13 +14,17 @@ import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { shownType } from '../../types/contract'
 import type { RegisterEdit } from '../../types/register'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
+import { isSaved, type Saveable } from '../live/handle-saved'
+import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { livePart } from '../live/part'
 import { operationsMaxDefault } from '../membership/operations'
 import { isPlainDatum } from '../strong/register-value'
-import type { QuorumRecipe } from './copy'
+import { copiesOf, type QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
+import { entriesFor, heldInEntries, standingFor } from './last-value'
 import { quorumProblem } from './level'
 import { quorumPart } from './part'
+import type { Held } from './records'
 
 /**
  * The handle of a quorum register.
@@ -120,7 +126,25 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
       context,
       field,
       isPlainDatum(shownType(field.type)) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
+      saveable(context, field),
     ),
+}
+
+function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> {
+  const { name: key, datum: declared } = field
+  const datum = { declared, copies: copiesOf(declared.type) }
+  const request = { kind: 'quorum', key, wantsCopy: true } as const
+  return {
+    async read(options) {
+      const outcome = await askMembers(context, { request, isRead: true, otherwise: declared.otherwise }, options)
+      return mapOutcome(outcome, reply => {
+        const held = (reply as Extract<NodeReply, { kind: 'shown' }>).value as Held
+        if (!isSaved(context, field)) return standingFor({}, datum, held)
+        return entriesFor(datum, held, lastValueOf(context.state<WithLastValues>(), key))
+      })
+    },
+    show: entries => datum.copies.shown(heldInEntries(datum, entries, schemasOf(context.state())).copy),
+  }
 }
 
 function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): Methods<QuorumRegisterHandle<V>> {

@@ -50,7 +50,7 @@ export function askFor(
     return {
       ...about,
       kind: 'read',
-      ...(declared.type.isKeyed && { known: knownFor(context, key, declared.type, to) }),
+      ...(declared.type.isKeyed && { known: knownFor(context, key, datum, to) }),
     }
   const { copy, history } = heldIn(datum, made, ask.versioned)
   // A transfer also reaches members that have lost the version that they last answered with.
@@ -77,9 +77,9 @@ export function receiveChanges(
   isLate: boolean,
 ): Received {
   if (!champGet(context.quorum.caches, key) || !votersOf(context.members).includes(from)) return 'outdated'
-  const { declared, copies } = datumOf(context, data, key)
-  const rows = () => encoded.map(bytes => copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
-  return receiveAnswer(context, key, declared.type, from, { hash, isWhole, isLate, rows })
+  const datum = datumOf(context, data, key)
+  const rows = () => encoded.map(bytes => datum.copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
+  return receiveAnswer(context, key, datum, from, { hash, isWhole, isLate, rows })
 }
 
 /** Returns undefined for a refusal. Throws if a copy does not decode or merge. */

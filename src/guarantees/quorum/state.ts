@@ -153,6 +153,8 @@ export interface QuorumRequest extends Timed {
   readonly kind: 'quorum'
   readonly key: string
   readonly recipe?: QuorumRecipe
+  /** Makes a read answer with the copy (`Held`) in place of its value. */
+  readonly wantsCopy?: true
 }
 
 /** What the part adds to the state of a node. */

@@ -1,0 +1,53 @@
+/**
+ * The last value of a subscribed quorum field, as the entries that `live/last-values.ts` saves.
+ *
+ * A map or set is a log whose patches are its changes, so a changed row costs only its own bytes.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { DecodeError } from '../../core/codec/decode-error'
+import type { AnyCrdt, Schemas } from '../../types/contract'
+import { appended, isOvergrown, logOf, ownTail, RowLog } from '../rows/row-log'
+import { isBytesOrLog, type RegisterValue } from '../strong/register-value'
+import type { Copy } from './copy'
+import { changesAfter } from './history'
+import { type Held, heldWith } from './records'
+import type { QuorumDatum } from './state'
+
+/** No strong field has these names. */
+const copyEntry = '\u0001copy'
+const hashEntry = '\u0001hash'
+
+/** The copies that entries stand for, by type. So a live value shares its rows with the cache. */
+const decoded = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new Map<AnyCrdt, Held>())
+
+/** Returns the entries for a copy that was read. They extend those that were saved before, where that is possible. */
+export function entriesFor(datum: QuorumDatum, held: Held, before: RegisterValue = {}): RegisterValue {
+  const { copy, history } = held
+  const { encode } = datum.copies
+  const [log, hash] = [before[copyEntry], before[hashEntry]]
+  const changes = history && typeof hash === 'number' ? changesAfter(history, hash) : undefined
+  const longer = changes && log instanceof RowLog ? appended(log, changes.map(encode)) : undefined
+  const whole = () => (copy === undefined ? null : history ? logOf(encode(copy)) : encode(copy))
+  const entries = { [copyEntry]: longer && !isOvergrown(longer) ? longer : whole(), [hashEntry]: history?.hash ?? null }
+  return standingFor(entries, datum, held)
+}
+
+/** Lets entries stand for a copy without decoding them. */
+export function standingFor(entries: RegisterValue, { declared }: QuorumDatum, held: Held): RegisterValue {
+  decoded(entries).set(declared.type, held)
+  return entries
+}
+
+/** Returns the copy that entries stand for. Throws `DecodeError`. */
+export function heldInEntries(datum: QuorumDatum, entries: RegisterValue, schemas: Schemas | undefined): Held {
+  const known = decoded(entries).get(datum.declared.type)
+  if (known !== undefined) return known
+  const saved = entries[copyEntry]
+  if (saved !== null && !isBytesOrLog(saved)) throw new DecodeError('type', 0, 'a quorum field', 'a strong field')
+  const encoded = saved instanceof RowLog ? [saved.snapshot, ...ownTail(saved).patches] : saved ? [saved] : []
+  const copies = encoded.map((bytes): Copy => datum.copies.decode(bytes, {}, schemas))
+  const held = heldWith(datum, { copy: undefined }, copies)
+  standingFor(entries, datum, held)
+  return held
+}
