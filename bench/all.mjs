@@ -16,6 +16,7 @@ const parts = {
   engines: ['engines'],
   load: ['load'],
   rooms: ['rooms'],
+  tickets: ['tickets'],
   growth: ['growth'],
 }
 

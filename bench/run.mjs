@@ -20,7 +20,7 @@ ensureInstall()
 if (args.includes('--check')) checkTypes()
 else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
 else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !== 'all'))
-else if (names[0] === 'engines') process.exitCode = await runTs('bench/engines/main.ts', args)
+else if (['engines', 'tickets'].includes(names[0])) process.exitCode = await runTs(`bench/${names[0]}/main.ts`, args)
 else if (files.length === 0) await runTable()
 else await runFiles()
 

@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 /** What has a part of its own: `npm run bench -- store` and so on. */
-export type Section = 'store' | 'engines' | 'load' | 'rooms' | 'growth'
+export type Section = 'store' | 'engines' | 'load' | 'rooms' | 'growth' | 'tickets'
 
-const sections: readonly Section[] = ['store', 'engines', 'load', 'rooms', 'growth']
+const sections: readonly Section[] = ['store', 'engines', 'load', 'rooms', 'growth', 'tickets']
 
 /** Where `--write` writes: a run in another size only shows how the page will look, and leaves docs/ alone. */
 export const folderOf = (scale: number): string => (scale === 1 ? 'docs' : '.reports')
