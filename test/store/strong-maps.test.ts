@@ -19,6 +19,7 @@ import {
   withInitial,
 } from 'meldkit'
 import { rulesOf, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
 import { inHall, members, type World } from './quorum-maps'
 
@@ -405,3 +406,43 @@ describe('after a reload without a connection', () => {
     }),
   )
 })
+
+test(
+  'sales succeed at 2 s to the members and 400 ms between them, although the buyers use different members',
+  inHall(async world => {
+    const far = inProcessHub({ delayMs: 1000 })
+    world.hub.setDelay(200)
+    const stores: ShopStore[] = []
+    for (const name of members) stores.push(await world.openWith(Shop, name, { peers: [world.hub.transport(name), far.server(name)] }))
+    for (const name of members) stores.push(await world.openWith(Shop, `buyer at ${name}`, { peers: [far.client(`buyer at ${name}`, name)] }))
+    await world.pass(8000)
+    stores[5]!.seats.subscribe(() => {})
+    const shopping = stores.map(async (store, i) => {
+      const kinds = []
+      for (let j = 0; j < 5; j++) kinds.push((await buy(store, `${i}`, `${i} ${j}`)).kind)
+      return kinds
+    })
+    expect((await world.wait(Promise.all(shopping))).flat()).toEqual(Array(30).fill('ok'))
+    await world.pass(15_000)
+    expect([stores[5]!.seats.value.kind, stores[5]!.seats.value.value?.size]).toEqual(['current', 30])
+  }),
+)
+
+test(
+  'a busy member does not keep the clients of another one waiting',
+  inHall(async world => {
+    const { ann, bob } = await openShop(world, members, 10)
+    world.hub.setDelay(200)
+    let isBusy = true
+    const busy = (async () => {
+      for (let i = 0; isBusy; i++) expect((await buy(ann, 'ann', `A${i}`)).kind).toBe('ok')
+    })()
+    for (let i = 0; i < 5; i++) {
+      const elapsed = world.stopwatch()
+      await world.ok(buy(bob, 'bob', `B${i}`))
+      expect(elapsed()).toBeLessThan(8000)
+    }
+    isBusy = false
+    await world.wait(busy)
+  }),
+)

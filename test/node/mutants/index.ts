@@ -10,6 +10,7 @@ import { weakCluster } from '../support/weak-cluster'
 import { ageMutants } from './ages'
 import { contendedMutants } from './contended'
 import { guardedMutants, guardedQuorumMutants } from './guarded'
+import { mapMutants } from './maps'
 import { nodeMutants } from './nodes'
 import { permissionMutants } from './permissions'
 import { quorumMutants } from './quorum-data'
@@ -29,7 +30,7 @@ export interface Mistake {
 }
 
 export const allMistakes: readonly Mistake[] = [
-  ...[...nodeMutants, ...guardedMutants, ...contendedMutants, ...recoveryMutants].map(about => ({
+  ...[...nodeMutants, ...guardedMutants, ...contendedMutants, ...mapMutants, ...recoveryMutants].map(about => ({
     ...about,
     scenario: nodeCluster(about.name, about),
   })),

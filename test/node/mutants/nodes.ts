@@ -22,7 +22,7 @@ type State = ClusterMachine['initial']
 type Step = ReturnType<ClusterMachine['step']>
 
 /** A machine whose events, and whose steps, are changed. */
-function changed(
+export function changed(
   about: { readonly event?: (event: ClusterEvent, state: State) => ClusterEvent; readonly step?: (step: Step, before: State, event: ClusterEvent) => Step }, // biome-ignore format: one line
 ): NonNullable<Parts['machine']> {
   const { event: eventOf = same => same, step: stepOf = same => same } = about

@@ -80,6 +80,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   /** By default it decides about changes itself, so that it also syncs over a network that loses messages. */
   readonly topology?: Partial<Topology>
   readonly strong: readonly string[]
+  readonly fields?: Parameters<typeof agreedPart>[0]['fields']
   readonly weak?: readonly WeakTimes[]
   readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
   readonly bounds?: Bounds
@@ -122,7 +123,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       parts: [
         membershipPart(options.sync?.isReliable === true, changeFilter, () => epochs),
         weakPart(weak, changeFilter),
-        agreedPart({ keys: strong, fields: [], operationsMax, changeFilter }, groups),
+        agreedPart({ keys: strong, fields: options.fields ?? [], operationsMax, changeFilter }, groups),
         quorumPart(quorum, whole, operationsMax),
         agePart(bounds),
         ...(options.recovers ? [recoveryPart(whole, [...strong, ...Object.keys(quorum)])] : []),

@@ -23,6 +23,7 @@ import { checkedWire } from './checked-wire'
 import { Causal, Eventual, plainReply, type Request, requestOf, type State } from './cluster-request'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'
+import { mapField, mapReply, mapRequestOf } from './map-requests'
 
 export type ClusterEvent = NodeEvent<typeof Eventual, typeof Causal>
 export type ClusterMachine = NodeMachine<typeof Eventual, typeof Causal>
@@ -54,6 +55,8 @@ export interface ClusterOptions {
   readonly operations?: number
   /** Whether all strong operations are on one register. */
   readonly isContended?: boolean
+  /** True if the registers are rows of one strong map. */
+  readonly hasMap?: boolean
   /** The members of the first epoch; all that start if left out. The others are there and may be added. */
   readonly members?: readonly string[]
   /** How many nodes must be able to answer all; all that start if members are given, else a majority. */
@@ -80,11 +83,12 @@ const registers = ['r', 's']
 /** A node with JSON requests. */
 function clusterNode(
   id: string,
-  { parts = {}, members: first, forgetfulNodes }: ClusterOptions,
+  { parts = {}, members: first, forgetfulNodes, hasMap }: ClusterOptions,
 ): Machine<ClusterState, Event, Effect> {
   const { node: make = node, machine: wrap = same => same, receipt = receiptIn } = parts
+  const strong = hasMap ? { strong: ['map'], fields: [mapField] } : { strong: registers }
   const machine = wrap(
-    make({ eventual: Eventual, causal: Causal, strong: registers, recovers: forgetfulNodes !== undefined })({ id }),
+    make({ eventual: Eventual, causal: Causal, ...strong, recovers: forgetfulNodes !== undefined })({ id }),
     id,
   )
 
@@ -106,7 +110,11 @@ function clusterNode(
   return {
     initial: { node: machine.initial, pending: [] },
     step(state, event) {
-      const step = machine.step(state.node, toldOf(event, state.node, first))
+      const told =
+        hasMap && event.kind === 'request' && 'strong' in event.request
+          ? { ...event, request: mapRequestOf(event.request) }
+          : toldOf(event, state.node, first)
+      const step = machine.step(state.node, told)
       const effects: Effect[] = []
       let pending = event.kind === 'start' ? [] : state.pending
       for (const effect of lossy<NodeEffect>(step.effects)) {
@@ -117,7 +125,7 @@ function clusterNode(
           continue
         }
         const { value } = effect.outcome as Extract<Outcome<NodeReply>, { kind: 'ok' }>
-        if (value.kind !== 'changed') effects.push({ ...effect, outcome: ok(plainReply(value)) })
+        if (value.kind !== 'changed') effects.push({ ...effect, outcome: ok(hasMap ? mapReply(value) : plainReply(value)) })
         else if (event.kind === 'request' && 'level' in event.request && value.operation !== undefined) {
           pending = [...pending, { asked: effect.operation, operation: value.operation, level: event.request.level }]
         }
@@ -228,7 +236,11 @@ export function nodeCluster(
           ? { name: 'write', key, input: request.write }
           : { name: 'cas', key, input: request.cas }
       },
-      answer: (output, request) => ('strong' in request && !('write' in request) ? { output } : {}),
+      answer(output, request) {
+        if (!('strong' in request) || 'write' in request) return {}
+        const isRow = about.hasMap && 'read' in request
+        return { output: isRow ? ((output as Record<string, number>)[request.strong] ?? null) : output }
+      },
     },
     always(cluster, stepped) {
       const state = cluster.get(stepped)

@@ -102,6 +102,10 @@ const nodeScenarios: readonly Row<ClusterOptions>[] = [
   { name: 'strong data that many clients change', share: 0.3, judged: ['strong', 'checkLinearizable'], ...contendedStrong }, // biome-ignore format: one line
   { name: 'strong data of a member that loses data', share: 1.4, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...silentLoss }, // biome-ignore format: one line
   { name: 'strong data of a member whose log is truncated', share: 0.6, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...truncatedLog }, // biome-ignore format: one line
+  { name: 'a strong map that members and clients change', share: 0.3, ...contendedStrong, isContended: false, hasMap: true }, // biome-ignore format: one line
+  { name: 'a strong map whose members change', share: 0.3, ...memberScenario, operations: 14, mayBeUnknown: true, hasMap: true }, // biome-ignore format: one line
+  { name: 'a strong map of a member that loses data', share: 0.2, kinds: ['strong'], ...silentLoss, hasMap: true },
+  { name: 'a strong map of a member whose log is truncated', share: 0.2, kinds: ['strong'], ...truncatedLog, hasMap: true }, // biome-ignore format: one line
   { name: 'two members of which one loses data', share: 0.2, kinds: ['strong'], ...silentLoss, nodes: 2 },
   { name: 'five members of which two have truncated logs', share: 0.2, kinds: ['strong'], ...truncatedLog, nodes: 5, forgetfulNodes: 2, faults: ['truncated-log', 'partition', 'delay', 'loss', 'retry', 'abandon'] }, // biome-ignore format: one line
   { name: 'members that crash and lose nothing', share: 0.2, kinds: ['strong'], forgetfulNodes: 3, wrong: falseAlarm },
