@@ -1,7 +1,7 @@
 // The code of docs/guarantees/strong.md: the last item is sold once.
 
 // #region sell
-import { register, strong } from 'meldkit'
+import { lwwMap, register, strong } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 
@@ -35,6 +35,16 @@ if (offline.kind === 'unknown') {
   retried.kind === 'ok' && retried.value // => 0
 }
 
+// #region map
+const hall = await open({ seats: strong(lwwMap<string>()) })
+const ids = ['A1', 'A2']
+const booked = await hall.seats.change((edit, seats) => {
+  if (ids.some(id => seats.has(id))) throw new Error('Taken')
+  for (const id of ids) edit.set(id, 'Ann')
+})
+booked.kind // => 'ok'
+// #endregion
+
 // A queued operation waits for a majority.
 const queued = { orders: strong(register(0), { otherwise: 'queue' }) }
 const startQueued = (replica: string) =>
@@ -45,4 +55,4 @@ const kitchen = await startQueued('kitchen')
 const outcome = await order
 outcome.kind === 'ok' && outcome.value // => 1
 
-await Promise.all([a, b, c, bar, kitchen].map(store => store.close()))
+await Promise.all([a, b, c, hall, bar, kitchen].map(store => store.close()))

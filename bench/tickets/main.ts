@@ -30,7 +30,10 @@ const deadline = '60s'
 async function startServer(setup: Omit<Setup, 'room' | 'folder'>) {
   const folder = setup.postgres === undefined ? mkdtempSync(join(tmpdir(), 'meldkit-tickets-')) : undefined
   const room = randomUUID()
-  const execArgv = ['--expose-gc', ...(process.env.PROFILE ? ['--cpu-prof', `--cpu-prof-dir=${process.env.PROFILE}`] : [])]
+  const execArgv = [
+    '--expose-gc',
+    ...(process.env.PROFILE ? ['--cpu-prof', `--cpu-prof-dir=${process.env.PROFILE}`] : []),
+  ]
   const child = fork(process.argv[1] as string, ['--serve', JSON.stringify({ ...setup, folder, room })], { execArgv })
   const [port] = await once(child, 'message')
   return {
@@ -113,7 +116,10 @@ async function oneSale(how: How, sold: number, sales: number): Promise<readonly 
 }
 
 /** Each buyer makes one sale after another. Returns the sales and the seconds that they took. */
-async function rush(durationMs: number, sell: (buyer: number, seat: string) => Promise<void>): Promise<readonly [number, number]> {
+async function rush(
+  durationMs: number,
+  sell: (buyer: number, seat: string) => Promise<void>,
+): Promise<readonly [number, number]> {
   const [startMs, prefix] = [performance.now(), randomUUID().slice(0, 4)]
   let sales = 0
   const buy = async (_: unknown, buyer: number): Promise<void> => {
@@ -132,7 +138,8 @@ async function roomRate(how: How, durationMs: number, postgres?: string): Promis
   const before = await server.usage()
   const [sales, seconds] = await rush(durationMs, sell)
   const after = await server.usage()
-  if (after.sold !== cold + sales) throw new Error(`${cold + sales} sales were confirmed, and ${after.sold} seats are sold.`)
+  if (after.sold !== cold + sales)
+    throw new Error(`${cold + sales} sales were confirmed, and ${after.sold} seats are sold.`)
   await Promise.all(clients.map(({ store }) => store.close()))
   await server.stop()
   return [cold / coldSeconds, sales / seconds, (1000 * (after.cpuMs - before.cpuMs)) / sales]
@@ -149,7 +156,11 @@ async function postgresRate(how: How, durationMs: number, connectionString: stri
   // A row per sale, since one counter would make all transactions wait for each other.
   const purchase = `WITH s AS (${seat}), o AS (INSERT INTO orders VALUES ($3, $2, $1)) INSERT INTO revenue VALUES (30)`
   const sell = async (buyer: number, id: string): Promise<void> => {
-    await pool.query({ name: how, text: how === 'change' ? seat : purchase, values: [id, `user ${buyer}`, randomUUID()] })
+    await pool.query({
+      name: how,
+      text: how === 'change' ? seat : purchase,
+      values: [id, `user ${buyer}`, randomUUID()],
+    })
   }
   const [cold, coldSeconds] = await rush(durationMs / 2, sell)
   const [sales, seconds] = await rush(durationMs, sell)
@@ -157,7 +168,8 @@ async function postgresRate(how: How, durationMs: number, connectionString: stri
   return [cold / coldSeconds, sales / seconds]
 }
 
-const shown = (value: number): string => value.toLocaleString('en', value < 100 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 })
+const shown = (value: number): string =>
+  value.toLocaleString('en', value < 100 ? { maximumSignificantDigits: 2 } : { maximumFractionDigits: 0 })
 
 /** Runs all jobs in turns, and returns a table row with the medians of each. */
 async function measured(jobs: readonly (readonly [string, () => Promise<readonly number[]>])[], count: number) {
@@ -181,9 +193,14 @@ async function main(): Promise<void> {
   if (values.serve !== undefined) return serve(JSON.parse(values.serve))
   const [scale, count] = [Number(values.scale), Number(values.rounds)]
   const hows = ['change', 'action'] as const
-  const isWanted = ([title]: readonly [string, unknown]): boolean => positionals.slice(1).every(word => title.includes(word))
+  const isWanted = ([title]: readonly [string, unknown]): boolean =>
+    positionals.slice(1).every(word => title.includes(word))
   const costJobs = hows
-    .flatMap(how => [1000, 100_000 * scale].map(sold => [`${how}, ${shown(sold)} seats`, () => oneSale(how, sold, 500 * scale)] as const))
+    .flatMap(how =>
+      [1000, 100_000 * scale].map(
+        sold => [`${how}, ${shown(sold)} seats`, () => oneSale(how, sold, 500 * scale)] as const,
+      ),
+    )
     .filter(isWanted)
   const costs = await measured(costJobs, count)
   const postgres = await startPostgres()

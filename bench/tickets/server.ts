@@ -43,7 +43,12 @@ export async function serve({ folder, postgres, room: name, sold }: Setup): Prom
     diskBytes = before
     globalThis.gc?.()
     const heapBytes = process.memoryUsage().heapUsed
-    const usage: Usage = { diskBytes, cpuMs: (user + system) / 1000 - ownMs, heapBytes, sold: seats.kind === 'ok' ? seats.value.size : 0 }
+    const usage: Usage = {
+      diskBytes,
+      cpuMs: (user + system) / 1000 - ownMs,
+      heapBytes,
+      sold: seats.kind === 'ok' ? seats.value.size : 0,
+    }
     const after = process.cpuUsage()
     ownMs += (after.user + after.system - user - system) / 1000
     process.send?.(usage)

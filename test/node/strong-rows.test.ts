@@ -12,7 +12,7 @@ import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/state-diff
 import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
 import { ballotOf } from '../../src/quorum/ballot'
 import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/cas-state'
-import { decodeMessage, encodeMessage, type NodeEffect, type NodeEvent, node } from './support/full-node'
+import { decodeMessage, encodeMessage, type NodeEffect, node } from './support/full-node'
 
 type State = CasState<RegisterValue>
 
@@ -43,7 +43,11 @@ function history(seed: number, length: number): State[] {
       const others = [{ ...data, sum: number }, rest, data]
       return { value: others[below(9)] ?? sell(data, `${below(90)}`, `buyer ${below(1e9)}`), result: number }
     }
-    const next = applyOnce(branch.at(-1)!, change, { id: operationId(`w${below(12)}`, number), since: number, rowsMax: 8 })
+    const next = applyOnce(branch.at(-1)!, change, {
+      id: operationId(`w${below(12)}`, number),
+      since: number,
+      rowsMax: 8,
+    })
     if (next.kind !== 'done') throw new Error(next.reason)
     branch.push(next.state)
     states.push(next.state)
@@ -58,10 +62,20 @@ test.each([1, 2, 3])('a difference leads from any state to any other, also as by
   const [states, below] = [history(seed, 150), dice(seed)]
   for (const [at, after] of states.entries()) {
     const before = states[below(2) === 0 ? Math.max(0, at - 1) : below(states.length)]!
-    const message: StrongMessage = { to: 'strong', kind: 'short promise', key: 'seats', name, accepted: ballot, base: ballot, diff: diffOf(before, after) }
+    const message: StrongMessage = {
+      to: 'strong',
+      kind: 'short promise',
+      key: 'seats',
+      name,
+      accepted: ballot,
+      base: ballot,
+      diff: diffOf(before, after),
+    }
     const { diff } = decodeMessage(encodeMessage(message)) as typeof message
     expect(shown(withDiffs(before, [diff])!)).toEqual(shown(after))
-    expect(shown(withDiffs(undefined, [diffOf(undefined, after, idsIn(before.value))], before.value)!)).toEqual(shown(after))
+    expect(shown(withDiffs(undefined, [diffOf(undefined, after, idsIn(before.value))], before.value)!)).toEqual(
+      shown(after),
+    )
   }
 })
 
@@ -108,8 +122,11 @@ describe('the records of a register', () => {
     let checked = 0
     for (const [disk, vote] of written(5)) {
       if (!disk.has(second) || readRegister(recordsByKey('strong/', disk).get('seats')!)[1].count < 2) continue
-      const flipped = disk.get(second)!.map((byte, at, { length }) => (at === vote.accepted.counter % length ? byte ^ (1 + below(255)) : byte))
-      for (const key of [first, 'strong/seats']) expect(() => read(new Map([...disk].filter(([other]) => other !== key)))).toThrow(DecodeError)
+      const flipped = disk
+        .get(second)!
+        .map((byte, at, { length }) => (at === vote.accepted.counter % length ? byte ^ (1 + below(255)) : byte))
+      for (const key of [first, 'strong/seats'])
+        expect(() => read(new Map([...disk].filter(([other]) => other !== key)))).toThrow(DecodeError)
       expect(() => read(new Map(disk).set(second, flipped))).toThrow(DecodeError)
       checked++
     }
@@ -122,11 +139,13 @@ function member() {
   const machine = node({ eventual: struct({}), causal: struct({}), strong: ['seats'], fields: [field] })({ id: 'a' })
   let state = machine.initial
   function take(event: object): StrongMessage[] {
-    const step = machine.step(state, { wallMs: 1, monotonicMs: 1, random: 1, ...event } as NodeEvent)
+    const step = machine.step(state, { wallMs: 1, monotonicMs: 1, random: 1, ...event } as never)
     state = step.state
     const effects: readonly NodeEffect[] = step.effects
     const token = effects.findLast(effect => effect.kind === 'persist')?.token
-    const sent = effects.flatMap(effect => (effect.kind === 'send' && effect.message.to === 'strong' ? [effect.message] : []))
+    const sent = effects.flatMap(effect =>
+      effect.kind === 'send' && effect.message.to === 'strong' ? [effect.message] : [],
+    )
     return token === undefined ? sent : [...sent, ...take({ kind: 'persisted', token })]
   }
   take({ kind: 'start', members: ['a'], epoch: 1, records: new Map(), damaged: [] })
@@ -138,13 +157,27 @@ function member() {
 }
 
 function sale(writer: string, seat: string, since = 0): RowsAsk {
-  const assumed = { fields: [field], whole: {}, partial: undefined, scope: 'rows', salt: 7, versions: undefined } as const
+  const assumed = {
+    fields: [field],
+    whole: {},
+    partial: undefined,
+    scope: 'rows',
+    salt: 7,
+    versions: undefined,
+  } as const
   const { uses, entries } = attemptOnRows((data, _, used) => {
     used?.keys.add(seat)
     return { data: sell(data, seat, writer), result: null }
   }, assumed)!
   const write = { entries, result: [seat], since, turnMs: 0 }
-  return { to: 'strong', kind: 'rows ask', key: 'seats', name: { ...name, operation: operationId(writer, 1) }, uses, write }
+  return {
+    to: 'strong',
+    kind: 'rows ask',
+    key: 'seats',
+    name: { ...name, operation: operationId(writer, 1) },
+    uses,
+    write,
+  }
 }
 
 describe('a member', () => {
@@ -175,10 +208,20 @@ describe('a member', () => {
     const [promise] = ask({ ...old, name, ask: { kind: 'prepare', ballot } }, 'old')
     const state = (promise as unknown as { answer: { value: State } }).answer.value
     expect(Object.fromEntries(view(Seats, decode(Seats, state.value!.seats as Uint8Array)))).toEqual(seats())
-    const next = applyOnce(state, data => ({ value: { ...data, sum: 1 }, result: null }), { id: name.operation, since: 9, rowsMax: 9 })
+    const next = applyOnce(state, data => ({ value: { ...data, sum: 1 }, result: null }), {
+      id: name.operation,
+      since: 9,
+      rowsMax: 9,
+    })
     const value = (next as { state: State }).state
-    expect(ask({ ...old, name: { ...name, call: 2 }, ask: { kind: 'accept', ballot, value } }, 'old')).toMatchObject([{ answer: { kind: 'accepted' } }])
-    const read = { ...sale('bob', 'x'), write: undefined, uses: [{ name: 'seats', keys: undefined, digest: 0, layout: 0 }] }
+    expect(ask({ ...old, name: { ...name, call: 2 }, ask: { kind: 'accept', ballot, value } }, 'old')).toMatchObject([
+      { answer: { kind: 'accepted' } },
+    ])
+    const read = {
+      ...sale('bob', 'x'),
+      write: undefined,
+      uses: [{ name: 'seats', keys: undefined, digest: 0, layout: 0 }],
+    }
     expect(ask(read, 'bob')).toMatchObject([{ verdict: { entries: { seats: { count: 2 } } } }])
   })
 
@@ -193,7 +236,8 @@ describe('a member', () => {
       { ...about, kind: 'short accept', next: ballot, base: ballot, diff: diffOf(undefined, state) },
       { to: 'strong', kind: 'lacks', key: 'seats', name, ballot, ids: [1, 2] },
     ]
-    for (const sample of samples) expect(encodeMessage(decodeMessage(encodeMessage(sample)))).toEqual(encodeMessage(sample))
+    for (const sample of samples)
+      expect(encodeMessage(decodeMessage(encodeMessage(sample)))).toEqual(encodeMessage(sample))
     let decoded = 0
     for (let i = 0; i < 3000; i++) {
       const bytes = encodeMessage(samples[below(8)] ?? sale(`w${i}`, `${i}`)).slice()

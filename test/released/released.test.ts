@@ -6,6 +6,7 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { LwwMap } from 'meldkit'
 import {
   type AnyCrdt,
   decode,
@@ -22,6 +23,7 @@ import {
 } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
+import type { StrongHandle } from 'meldkit/store'
 import { type LocalHandle, open, type Store } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -90,6 +92,11 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
         expect(plain(await shownBy(handleOf(a, name), name)), name).toEqual(value)
       const changed = await handleOf(a, 'strong register').update(n => n + 1, { deadline: '30s' })
       expect(changed.kind).toBe('ok')
+      // The stored map is the first snapshot of a log.
+      const [mapOfA, mapOfB] = stores.map(store => store['strong lwwMap' as never] as StrongHandle<LwwMap<number>>)
+      const before = await mapOfA!.change((map, now) => [map.set('new', 1), now.size][1], { deadline: '30s' })
+      const size = before.kind === 'ok' ? before.value! + 1 : 0
+      expect(await mapOfB!.read({ deadline: '30s' })).toMatchObject({ value: { size } })
     } finally {
       await Promise.all(stores.map(store => store.close()))
       rmSync(copy, { recursive: true, force: true })

@@ -92,6 +92,10 @@ test('the server and its clients open whole, and every change counts once, also 
   await showAll(all, values)
   expect([ann.secret.value, guest.secret.value]).toEqual(['staff only', ''])
   expect(await ann.seats.read(deadline)).toMatchObject({ kind: 'ok', value: { size: 40 } })
+  expect(
+    await ann.seats.change((seats, now) => now.has('new') || seats.set('new', { by: 'ann' }), deadline),
+  ).toMatchObject({ kind: 'ok' })
+  const seats = await ann.seats.read(deadline)
   expect(await ann.stock.update(left => left - 1, deadline)).toMatchObject({ kind: 'ok', value: 6 })
   const versions = await server.versions('shop').list()
   expect(versions.map(({ name }) => name)).toEqual(['Before the visitors'])
@@ -102,6 +106,9 @@ test('the server and its clients open whole, and every change counts once, also 
   for (const store of again.all) store.visits.change(visits => visits.increment())
   await showAll(again.all, { ...values, visits: values.visits + again.all.length })
   expect(again.guest.secret.value).toBe('')
+  const reopened = await again.room.seats.read(deadline)
+  expect(reopened).toMatchObject({ kind: 'ok', value: { size: 41 } })
+  expect(reopened.kind === 'ok' && plain(reopened.value)).toEqual(seats.kind === 'ok' && plain(seats.value))
 })
 
 test('the bytes of a saved room open whole', async () => {

@@ -1,7 +1,7 @@
 // The work of a sale does not grow with the map, or with the other strong fields.
 
 import { count, lwwMap, register, strong } from 'meldkit'
-import { rulesOf } from 'meldkit/store'
+import { rulesOf, type StrongRegisterHandle } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { stepsOfAsync } from '../support/steps'
 import { inHall, members, type World } from './quorum-maps'
@@ -13,12 +13,19 @@ async function stepsOfSales(world: World, names: readonly string[], size: number
   const at = (name: string) => `${name} ${size}`
   const options = { members: names.map(at) }
   const servers = []
-  for (const name of names) servers.push(await world.openWith(schema, at(name), { ...options, rules, authorize: () => true }))
+  for (const name of names)
+    servers.push(await world.openWith(schema, at(name), { ...options, rules, authorize: () => true }))
   world.hub.cut(at('ann'), at('bob'))
-  const [ann, bob] = [await world.openWith(schema, at('ann'), options), await world.openWith(schema, at('bob'), options)]
+  const [ann, bob] = [
+    await world.openWith(schema, at('ann'), options),
+    await world.openWith(schema, at('bob'), options),
+  ]
   const [server] = servers
-  for (const name of Object.keys(others)) await world.ok((server as never)[name].update(() => 1))
-  await world.fill(server!.seats as never, size)
+  for (const name of Object.keys(others))
+    await world.ok((server![name as never] as StrongRegisterHandle<number>).update(() => 1))
+  await world.ok(
+    server!.seats.change(seats => Array.from({ length: size }, (_, i) => seats.set(`old ${i}`, { by: '' })).length),
+  )
   const sold = count((seat: { by: string }) => seat.by === 'ann')
   bob.seats.subscribe(({ value }) => value && sold(value))
   const sell = async (from: number) => {

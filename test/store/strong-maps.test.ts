@@ -413,8 +413,10 @@ test(
     const far = inProcessHub({ delayMs: 1000 })
     world.hub.setDelay(200)
     const stores: ShopStore[] = []
-    for (const name of members) stores.push(await world.openWith(Shop, name, { peers: [world.hub.transport(name), far.server(name)] }))
-    for (const name of members) stores.push(await world.openWith(Shop, `buyer at ${name}`, { peers: [far.client(`buyer at ${name}`, name)] }))
+    for (const name of members)
+      stores.push(await world.openWith(Shop, name, { peers: [world.hub.transport(name), far.server(name)] }))
+    for (const name of members)
+      stores.push(await world.openWith(Shop, `buyer at ${name}`, { peers: [far.client(`buyer at ${name}`, name)] }))
     await world.pass(8000)
     stores[5]!.seats.subscribe(() => {})
     const shopping = stores.map(async (store, i) => {

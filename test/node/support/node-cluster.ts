@@ -125,7 +125,8 @@ function clusterNode(
           continue
         }
         const { value } = effect.outcome as Extract<Outcome<NodeReply>, { kind: 'ok' }>
-        if (value.kind !== 'changed') effects.push({ ...effect, outcome: ok(hasMap ? mapReply(value) : plainReply(value)) })
+        if (value.kind !== 'changed')
+          effects.push({ ...effect, outcome: ok(hasMap ? mapReply(value) : plainReply(value)) })
         else if (event.kind === 'request' && 'level' in event.request && value.operation !== undefined) {
           pending = [...pending, { asked: effect.operation, operation: value.operation, level: event.request.level }]
         }
