@@ -9,7 +9,7 @@ import { type ActionsMessage, actionsCodec, type CallsMessage, callsCodec } from
 import { type Schedule, withItem, withoutFirst } from '../../src/guarantees/actions/schedule'
 import type { MessageCodec } from '../../src/node/part'
 import { type Codecs, decodeMessage, encodeMessage } from '../../src/node/wire/wire'
-import { A1, callsTo, contentOf, holdMs, queue, withShop } from './shop'
+import { A1, callsTo, contentOf, queue, withShop } from './shop'
 
 const codecs: Codecs = name => ({ actions: actionsCodec, calls: callsCodec })[name] as MessageCodec | undefined
 const operation = parseOperationId('AbC-_9.mk3x0a1c/12')
@@ -92,7 +92,7 @@ test(
       { value: expect.any(Number) },
       { value: { number: 1 } },
     ])
-    shop.jumpMs = 2 * holdMs
+    shop.jumpMs = 3_600_000
     await shop.wait(calls.who(undefined, queue))
     expect(await contentOf(shop, server)).toMatchObject({ orders: ['ann B1', 'ann released A1'] })
     expect(server.status().damaged).toEqual([])

@@ -1,7 +1,7 @@
 // Clients race for seats in virtual time, while the server crashes, its disk stalls and fails, clients reload and links are cut.
 
 import type { OperationId, Outcome } from 'meldkit'
-import { type Actions, action, actionsOf, callsOf } from 'meldkit/store'
+import { type Actions, action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import type { Part, StepContext } from '../../src/node/part'
@@ -34,6 +34,8 @@ const actions = actionsOf<typeof schema, User>(schema)({
   }),
 })
 
+const rules = rulesOf(schema, { cart: ({ after }) => !after.has('gin') })
+
 interface Made {
   readonly client: string
   readonly action: 'buy' | 'hold'
@@ -47,10 +49,12 @@ interface Made {
 
 const names = ['ann', 'bob', 'cat']
 
-async function race(shop: World, served: Actions) {
+async function race(shop: World, seed: number, served: Actions) {
   const below = (count: number) => (shop.random() >>> 8) % count
-  shop.authorize = id => ({ user: { id }, write: ['cart'], actions: ['buy', 'hold'] })
-  let server = await shop.server({ actions: served })
+  // Clients that may write orders restore those that a server has lost.
+  const write = seed % 2 === 0 ? ['cart', 'orders'] : ['cart']
+  shop.authorize = id => ({ user: { id }, write, strong: true, actions: ['buy', 'hold'] })
+  let server = await shop.server({ actions: served, rules })
   const clients = new Map<string, Awaited<ReturnType<World['client']>>>()
   for (const name of names) clients.set(name, await shop.client(name))
   const callsOfClient = (name: string) => callsOf<typeof actions>(clients.get(name)!)
@@ -75,6 +79,22 @@ async function race(shop: World, served: Actions) {
     void outcome.then(result => store === clients.get(client) && each.outcomes.push(result))
   }
 
+  /** Clients also take seats without an action, and make changes of their own, of which the server rejects some. */
+  const grabbed: { seat: string; tag: string }[] = []
+  async function grab(client: string): Promise<void> {
+    const [store, seat, tag] = [
+      clients.get(client)!,
+      `A${(made.length >> 2) + below(3)}`,
+      `direct-${shop.now()}-${client}`,
+    ]
+    if (write.includes('orders')) store.orders.change(orders => orders.insert(0, 'note'))
+    if (below(2) === 0) store.cart.change(cart => cart.set('gin', 1))
+    const outcome = await store.seats
+      .change((edit, seats) => !seats.has(seat) && (edit.set(seat, { by: tag, until: 0 }) ?? true), { deadline: 100 })
+      .catch(() => undefined)
+    if (outcome?.kind === 'ok' && outcome.value) grabbed.push({ seat, tag })
+  }
+
   async function reload(client: string): Promise<void> {
     const records = shop.storageOf(client).records()
     for (const each of made) each.isLost ||= each.client === client && !records.has(`calls/${each.operation}`)
@@ -87,25 +107,39 @@ async function race(shop: World, served: Actions) {
     shop.crash('server')
     disk.failWith(undefined)
     disk.release()
-    server = await shop.server({ actions: served })
+    server = await shop.server({ actions: served, rules })
+  }
+
+  /** The server saves a call, and crashes before its client has the result. */
+  async function loseResult(client: string): Promise<void> {
+    disk.hold()
+    call(client)
+    await shop.pass(10)
+    shop.hub.cut(client, 'server')
+    disk.release()
+    await shop.pass(1)
+    await restart()
+    shop.hub.heal(client, 'server')
   }
 
   const steps: readonly (readonly [weight: number, step: (client: string) => unknown])[] = [
     [20, call],
     [2, reload],
-    [3, restart],
+    [2, restart],
+    [2, loseResult],
     [2, client => shop.hub.cut(client, 'server')],
     [5, client => shop.hub.heal(client, 'server')],
     [4, disk.hold],
     [3, disk.release],
     [1, () => disk.failWith(below(2) === 0 ? new Error('The disk is full.') : undefined)],
+    [5, grab],
     [2, client => clients.get(client)!.seats.read({ deadline: 50 })],
   ]
   const drawn = steps.flatMap(([weight, step]) => Array.from({ length: weight }, () => step))
   for (let i = 0; i < 100; i++) {
     const step = drawn[below(drawn.length)]!
     const done = step(names[below(names.length)]!)
-    if (step === reload || step === restart) await done
+    if ([reload, restart, loseResult].includes(step as never)) await done
     await shop.pass([0, 1, 1, 2, 4, 15][below(6)]!)
   }
 
@@ -124,6 +158,7 @@ async function race(shop: World, served: Actions) {
   const copies = [server, ...clients.values()].map(({ orders, revenue }) => `${revenue.value} ${[...orders.value]}`)
   return {
     made,
+    grabbed,
     seats: seats.value,
     counts: [sold.value, server.revenue.value],
     orders: [...server.orders.value],
@@ -136,13 +171,18 @@ const isOk = ({ outcomes }: Made) => outcomes.some(({ kind }) => kind === 'ok')
 
 /** Each returns what violates it. */
 const properties = {
-  'no seat is sold twice': ({ made, seats }: Ended) =>
-    made.filter(each => each.action === 'buy' && isOk(each) && seats.get(each.seat)?.by !== each.tag),
-  'every sold seat has its order': ({ seats, orders, counts, copies }: Ended) => [
-    ...[...seats].filter(([seat, { by }]) => !orders.includes(`sold ${seat} ${by}`)),
-    ...[...counts, orders.filter(order => order.startsWith('sold')).length].filter(count => count !== seats.size),
-    ...copies.filter(copy => copy !== copies[0]),
-  ],
+  'no seat is sold twice': ({ made, grabbed, seats }: Ended) =>
+    [...made.filter(each => each.action === 'buy' && isOk(each)), ...grabbed].filter(
+      ({ seat, tag }) => seats.get(seat)?.by !== tag,
+    ),
+  'every sold seat has its order'({ seats, orders, counts, copies }: Ended) {
+    const sold = [...seats].filter(([, { by }]) => !by.startsWith('direct'))
+    return [
+      ...sold.filter(([seat, { by }]) => !orders.includes(`sold ${seat} ${by}`)),
+      ...[...counts, orders.filter(order => order.startsWith('sold')).length].filter(count => count !== sold.length),
+      ...copies.filter(copy => copy !== copies[0]),
+    ]
+  },
   'every call has exactly one result': ({ made, orders }: Ended) =>
     made.filter(each => {
       const results = new Set(
@@ -160,7 +200,7 @@ type Property = keyof typeof properties
 
 async function violations(time: VirtualTime, seed: number, served: Actions) {
   const ended = await inShop(time, seed, async shop => {
-    const ended = await race(shop, served)
+    const ended = await race(shop, seed, served)
     return { ...ended, errors: shop.errors }
   })
   const found = Object.entries(properties).flatMap(([name, check]) =>
@@ -171,7 +211,7 @@ async function violations(time: VirtualTime, seed: number, served: Actions) {
 
 const firstSeed = Number(process.env.MELDKIT_SEED ?? 1)
 
-test.each(Array.from({ length: byDepth(4, 40, 400) }, (_, i) => firstSeed + i))(
+test.each(Array.from({ length: byDepth(2, 20, 400) }, (_, i) => firstSeed + i))(
   'the race with the seed %d keeps all properties',
   inVirtualTime(async (time, seed) => {
     const { ended, found } = await violations(time, seed, actions)

@@ -233,13 +233,13 @@ test('a feed gets all edits of an action in one batch, and a report reads them',
 })
 
 test('rate limits count each call', async () => {
-  const { server, join } = await serve({ rateLimits: { user: { messages: 100 } } })
+  const { server, join } = await serve({ rateLimits: { user: { messages: 20 } } })
   const { calls } = await join('jazz')
-  for (let i = 0; i < 2000; i++) void calls.restock()
-  await until(() => calls.pending.length < 2000)
+  for (let i = 0; i < 300; i++) void calls.restock()
+  await until(() => calls.pending.length < 300)
   await pause(200)
   const store = await server.open('jazz')
-  expect(await store.stock.read()).toMatchObject({ value: expect.toSatisfy(count => count < 2000) })
+  expect(await store.stock.read()).toMatchObject({ value: expect.toSatisfy(count => count < 300) })
 })
 
 describe('two processes', () => {

@@ -24,7 +24,7 @@ export interface User {
   readonly role?: string
 }
 
-export const holdMs = 120_000
+export const holdMs = 20_000
 const seat = z.object({ seat: z.string() })
 
 export const actions = actionsOf<typeof schema, User>(schema)({

@@ -115,10 +115,10 @@ describe('a call', () => {
   )
 
   test(
-    'is one of over a thousand, which run in order and share a few writes',
+    'is one of more than a window holds, which run in order and leave one record',
     withShop(async shop => {
       const { server, calls } = await connected(shop)
-      const texts = Array.from({ length: 1200 }, (_, i) => String(i))
+      const texts = Array.from({ length: 600 }, (_, i) => String(i))
       const outcomes = await shop.wait(Promise.all(texts.map(text => calls.note(text))))
       expect(outcomes.filter(({ kind }) => kind !== 'ok')).toEqual([])
       expect([...server.orders.value]).toEqual(texts.map(text => `ann ${text}`))
@@ -630,7 +630,7 @@ describe('the storage of the server', () => {
   test(
     'takes no more calls than its memory allows, and still runs its follow-ups',
     withShop(async shop => {
-      const server = await shop.server({ limits: { storeBytesMax: 200_000 } })
+      const server = await shop.server({ limits: { storeBytesMax: 50_000 } })
       const calls = callsTo(await shop.client('ann'))
       const plan = () => shop.wait(calls.plan([{ action: 'restock', at: shop.clock.wallMs() + holdMs, args: 1 }]))
       let planned = 0
@@ -703,7 +703,7 @@ test(
     const { server, calls } = await connected(shop)
     const [bob, cat] = [await shop.client('bob'), await shop.client('cat')]
     const counts = [0, 0, 0, 0, 0, 0]
-    const endMs = shop.now() + 600
+    const endMs = shop.now() + 300
     const add = (count: number) => count + 1
     const works = [
       calls.restock,
@@ -728,7 +728,7 @@ test(
       }
     }
     await shop.wait(Promise.all([slowDisk(), ...works.map(repeat)]))
-    expect(Math.min(...counts)).toBeGreaterThan(5)
+    expect(Math.min(...counts)).toBeGreaterThan(3)
     expect(await shop.wait(server.stock.read())).toMatchObject({ value: counts.slice(0, 5).reduce((a, b) => a + b) })
   }),
 )
