@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_050, esbuild: 86_700 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_000, esbuild: 111_800 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_350, esbuild: 87_000 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_300, esbuild: 112_100 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -5,6 +5,7 @@
  */
 
 import { invariant } from '../core/base/error'
+import type { OwnPart } from '../node/node'
 import type { NodeState } from '../node/node-state'
 import { connectionCodec, lastShort } from '../node/wire/connection-codec'
 import type { Codecs } from '../node/wire/wire'
@@ -44,7 +45,7 @@ export function startInstance(
   const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)
-  const actions = options.actions?.serve({ host, name, shell, peers, disk })
+  const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
   shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, ...recordsOf(session) })
   return { name, shell, peers, disk }
 }

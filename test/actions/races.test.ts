@@ -4,6 +4,7 @@ import type { OperationId, Outcome } from 'meldkit'
 import { type Actions, action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import type { OwnPart } from '../../src/node/node'
 import type { Part, StepContext } from '../../src/node/part'
 import { byDepth } from '../support/depth'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
@@ -223,17 +224,19 @@ test.each(Array.from({ length: byDepth(2, 20, 400) }, (_, i) => firstSeed + i))(
 /** Returns actions whose part does something more after each message. `from` is the first effect of that message. */
 const mutant = (after: (context: StepContext, part: Part, from: number) => void): Actions => ({
   ...actions,
-  serve: instance => settings => {
-    const part = actions.serve(instance)(settings)
-    return {
-      ...part,
-      message(context, ...rest) {
-        const from = context.effects.length
-        part.message?.(context, ...rest)
-        after(context, part, from)
-      },
-    }
-  },
+  serve:
+    (instance): OwnPart =>
+    settings => {
+      const part = (actions.serve(instance) as OwnPart)(settings)
+      return {
+        ...part,
+        message(context, ...rest) {
+          const from = context.effects.length
+          part.message?.(context, ...rest)
+          after(context, part, from)
+        },
+      }
+    },
 })
 
 const withoutRecords = (pattern: RegExp) =>

@@ -1,6 +1,5 @@
 /** Actions as the option `actions` receives them. This file has types only. */
 
-import type { OwnPart } from '../../node/node'
 import type { StandardSchema } from '../../types/schema'
 
 /** An action, as `action` returns it. */
@@ -14,6 +13,6 @@ export interface Actions<ByName = { readonly [name: string]: Action }> {
   readonly byName: ByName
   /** @internal */
   readonly code: { readonly isLoaded: () => boolean; readonly load: () => Promise<void> }
-  /** Returns what makes the part of one node instance. @internal */
-  readonly serve: (instance: object) => OwnPart
+  /** Returns the `OwnPart` of one node instance. Naming that type would publish the types of a node. @internal */
+  readonly serve: (instance: object) => unknown
 }

@@ -22,7 +22,7 @@ export type PendingCallOf<A extends Actions> = {
   readonly [Name in keyof A['byName'] & string]: PendingCall<Name, ArgsOf<A['byName'][Name]>>
 }[keyof A['byName'] & string]
 
-/** What `callsOf` returns besides one function per action. */
+/** The properties that the result of `callsOf` has in addition to one function per action. */
 export interface CallsVerbs<Pending = PendingCall> {
   /** The calls that have no result yet, oldest first. The array keeps its identity until it changes. */
   readonly pending: readonly Pending[]
