@@ -86,6 +86,12 @@ export interface Transport {
    */
   readonly role?: 'client' | 'server'
   /**
+   * Returns true from a `client` transport's failed attempt to connect until its next attempt starts.
+   *
+   * Strong and quorum operations without a deadline then fail at once. While it returns false, they wait for the connection.
+   */
+  readonly hasFailed?: () => boolean
+  /**
    * Starts listening or connecting. Resolves to a function that stops the transport and closes its connections.
    *
    * It does not wait for the first connection.

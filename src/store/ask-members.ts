@@ -4,7 +4,7 @@
  * Left out: which requests are answered at once (`context.ts`).
  */
 
-import { type Duration, duration } from '../core/base/duration'
+import { duration } from '../core/base/duration'
 import { type OperationId, operationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
 import type { Unreachable } from '../guarantees/facts'
@@ -14,11 +14,9 @@ import type { StoreContext } from './context'
 import { FewMap } from './few'
 import type { ReplyListener } from './host'
 import { soon } from './platform'
+import { type ConnectionWatch, connectionWatch, membersMs, type Needed, unreached, withCause } from './reach'
 import type { AskOptions } from './receipt'
-import { checkDeadline } from './waiters'
-
-/** How long it is awaited who the members are, and that new ones are there, without a deadline. */
-const membersMs = 5000
+import { checkDeadline, type Wait } from './waiters'
 
 /** A request that is answered later. */
 export interface Question {
@@ -26,6 +24,9 @@ export interface Question {
   /** True if it changes nothing, so that its outcome is never `unknown`. */
   readonly isRead: boolean
   readonly otherwise: Unreachable
+  readonly needed?: Needed
+  /** The members that its first round needs, if those are fewer. With a deadline, it starts once it reaches them. */
+  readonly neededFirst?: Needed
   /** Returns what it must wait for before it starts; undefined if nothing. */
   readonly missing?: () => string | undefined
   /** Answers it in place of the members, as an engine does. */
@@ -49,12 +50,26 @@ interface Questions extends ReplyListener {
 }
 
 function questions(store: StoreContext): Questions {
-  const { plan, clock, waiters, rights, isWaitedFor } = store
+  const { plan, clock, waiters, rights } = store
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
 
   async function ask(question: Question, options: AskOptions): Promise<Outcome<NodeReply>> {
-    const { request, isRead, otherwise, instead } = question
+    const isPatient = options.deadline !== undefined || question.otherwise === 'queue'
+    const watch = isPatient ? undefined : connectionWatch(store, question.needed)
+    try {
+      return await askWatched(question, options, watch)
+    } finally {
+      watch?.stop()
+    }
+  }
+
+  async function askWatched(
+    question: Question,
+    options: AskOptions,
+    watch: ConnectionWatch | undefined,
+  ): Promise<Outcome<NodeReply>> {
+    const { request, isRead, otherwise, needed, instead } = question
     // What is resumed may have been done before.
     const notBegun = (reason: string) =>
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
@@ -70,11 +85,13 @@ function questions(store: StoreContext): Questions {
     const startMs = clock.monotonicMs()
     const leftMs = () =>
       given === undefined ? undefined : Math.max(0, duration(given) - (clock.monotonicMs() - startMs))
-    const patience = () => leftMs() ?? (isQueued ? undefined : membersMs)
-    for (const missing of [whoIsUnknown, () => question.missing?.()]) {
-      const reason = await awaited(missing, patience(), signal)
-      if (reason !== undefined) return notBegun(reason)
-    }
+    const first = watch ? needed : (question.neededFirst ?? needed)
+    // The node keeps queued operations in their order, so they wait here only for the list of members.
+    const absent = () => (isQueued && store.state().members.epoch > 0 ? undefined : unreached(store, first))
+    const reason =
+      (await awaited(absent, { deadline: leftMs(), signal }, watch)) ??
+      (await awaited(() => question.missing?.(), { deadline: leftMs() ?? (isQueued ? undefined : membersMs), signal }))
+    if (reason !== undefined) return notBegun(reason)
     store.assertOpen()
     const deadline = leftMs()
     const { name, shell } = store.currentNode()
@@ -92,10 +109,11 @@ function questions(store: StoreContext): Questions {
       const ended = isEnded ? end(operation) : undefined
       return slot.outcome ?? (isRead || ended?.kind === 'failed' ? failed(reason) : unknown(operation, reason))
     }
+    const check = () => slot.outcome ?? (watch?.isOver() ? over('The connection was lost.') : undefined)
     try {
-      const outcome = await waiters.wait({ check: () => slot.outcome, over, deadline, signal })
+      const outcome = await waiters.wait({ check, over, deadline, signal })
       if (outcome.kind === 'unknown') unknowns++
-      return outcome.kind === 'ok' ? outcome : { ...outcome, reason: `${outcome.reason}${whoIsMissing()}` }
+      return outcome.kind === 'ok' ? outcome : { ...outcome, reason: withCause(store, needed, outcome.reason) }
     } finally {
       const left = slots.get(operation)?.filter(other => other !== slot) ?? []
       if (left.length === 0) slots.delete(operation)
@@ -118,32 +136,20 @@ function questions(store: StoreContext): Questions {
   /** Waits until nothing is missing, before anything is asked for; tells what was missing to the end. */
   async function awaited(
     missing: () => string | undefined,
-    deadline: Duration | undefined,
-    signal: AskOptions['signal'],
+    limits: Pick<Wait<unknown>, 'deadline' | 'signal'>,
+    watch?: ConnectionWatch,
   ): Promise<string | undefined> {
     if (missing() === undefined) return undefined
     const outcome = await waiters.wait({
-      check: () => (missing() === undefined ? ok(undefined) : undefined),
-      over: reason => failed(`${missing()} ${reason}`),
-      deadline,
-      signal,
+      check() {
+        const problem = missing()
+        if (problem === undefined) return store.isClosed ? undefined : ok(undefined)
+        return watch?.isOver() ? failed(problem) : undefined
+      },
+      over: reason => failed(`${missing() ?? ''} ${reason}`.trim()),
+      ...limits,
     })
     return outcome.kind === 'ok' ? undefined : outcome.reason
-  }
-
-  /** A store that joins others hears from them who the members are. */
-  function whoIsUnknown(): string | undefined {
-    const areKnown = !isWaitedFor || store.state().members.epoch > 0
-    return areKnown ? undefined : `No peer has sent the list of members.${store.refusal()}`
-  }
-
-  /** Mostly the reason why members do not agree. */
-  function whoIsMissing(): string {
-    const { name: self, shell, peers } = store.currentNode()
-    const { members, voting } = shell.state
-    const missing = members.members.filter(name => name !== self && !peers.names.has(name))
-    const away = missing.length === 0 ? [] : [`Not connected: ${missing.join(', ')}.`]
-    return ['', ...away, ...voting.lost.values()].join(' ')
   }
 
   return {

@@ -116,7 +116,7 @@ describe('when the engine does not answer', () => {
     const store = await openOne(engine, 'a')
     engine.cut()
     const outcome = await store.stock.update(n => n - 1, { deadline: 50 })
-    expect(outcome).toMatchObject({ kind: 'failed', reason: 'Timed out after 50 ms. The engine cannot be reached.' })
+    expect(outcome).toMatchObject({ kind: 'failed', reason: 'The engine cannot be reached. Timed out after 50 ms.' })
     expect(await store.stock.read({ deadline: 20 })).toMatchObject({ kind: 'failed' })
     engine.heal()
     expect(await store.stock.read()).toMatchObject({ value: 10 })

@@ -105,7 +105,8 @@ describe.each<[string, Restart]>([
       },
   ],
 ])('a store that %s while it is offline', (_, prepare) => {
-  async function offline(stores: Stores) {
+  /** `start` makes calls that are under way when the connection ends. */
+  async function offline(stores: Stores, start?: (tab: FullStore) => Promise<unknown>) {
     const { hub, open, pass } = stores
     const server = await open('server', { members: ['server'] })
     const [storage, { page, say }] = [memoryStorage(), fakePage()]
@@ -113,8 +114,12 @@ describe.each<[string, Restart]>([
     const tab = await open('tab', { storage, page, members: ['server'] })
     server.here.change(here => here.set(1))
     await pass(100)
+    hub.stall('tab', 'server')
+    const underWay = start?.(tab)
+    await pass(0)
     hub.cut('tab', 'server')
     return {
+      underWay,
       server,
       tab,
       async restart() {
@@ -153,22 +158,17 @@ describe.each<[string, Restart]>([
   )
 
   test(
-    'goes on with queued calls, and ends the others',
+    'goes on with queued calls and those that have not started, and ends the others',
     withStores(async stores => {
-      const { tab, restart, reconnect } = await offline(stores)
-      const calls = Promise.all([
-        tab.orders.update(n => n + 1),
-        tab.visits.read(),
-        tab.stock.read(),
-        increments.stock(tab),
-      ])
+      const { tab, underWay, restart, reconnect } = await offline(stores, tab =>
+        Promise.all([tab.orders.update(n => n + 1), tab.visits.read(), tab.stock.read(), increments.stock(tab)]),
+      )
+      const later = increments.votes(tab)
       await restart()
       await reconnect()
-      expect(await stores.wait(calls)).toMatchObject([
+      expect(await stores.wait(Promise.all([underWay, later]))).toMatchObject([
+        [{ value: 1 }, { value: 0 }, { kind: 'failed' }, { kind: 'unknown' }],
         { value: 1 },
-        { value: 0 },
-        { kind: 'failed' },
-        { kind: 'unknown' },
       ])
     }),
   )

@@ -253,3 +253,20 @@ test(
     expect([await read(stores, page), recovering(page), warnings]).toEqual([[0, 0], [], []])
   }),
 )
+
+test(
+  'on slow links, a member with an older copy waits for its witness before it votes',
+  withStores(async stores => {
+    const { c, older, reopen } = await afterFour(stores)
+    stores.hub.setDelay(400)
+    stores.hub.cut('a', 'b')
+    stores.hub.heal('a', 'c')
+    await reopen(await storageWith(older))
+    const stock = c.stock.read({ deadline: '1m' })
+    await stores.pass(2000)
+    stores.hub.heal('a', 'b')
+    expect(await stores.wait(stock)).not.toMatchObject({ value: 9 })
+    stores.hub.setDelay(1)
+    await stores.pass(1000)
+  }),
+)

@@ -14,7 +14,7 @@ test('an outcome without an agreement names the members that are not connected',
   const [till, server] = await Promise.all([openTill('till-1'), openTill('server')])
   expect(await till.stock.update(n => n - 1, { deadline: '10s' })).toMatchObject({ kind: 'ok', value: 9 })
   await server.close()
-  const reason = expect.stringMatching(/\. Not connected: server, till-2\.$/)
+  const reason = expect.stringMatching(/^Not connected: server, till-2\. /)
   expect(await till.stock.read({ deadline: 50 })).toMatchObject({ kind: 'failed', reason })
   expect(await till.stock.update(n => n - 1, { deadline: 50 })).toMatchObject({ reason })
   await till.close()

@@ -152,6 +152,7 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
     client: (name, server) => ({
       label: `in-process ${name}`,
       role: 'client',
+      hasFailed: () => !servers.has(server) || wayOf(server, name, true).state === 'cut',
       async start(host) {
         const way = wayOf(server, name, true)
         way.client = host

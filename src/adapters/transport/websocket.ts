@@ -112,6 +112,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
   return {
     label: `websocket ${publicAddress(url)}`,
     role: 'client',
+    hasFailed: () => [...running].some(attempts => attempts.hasFailed()),
     reconnect() {
       for (const attempts of running) attempts.now()
     },
@@ -133,6 +134,7 @@ interface Attempts {
   readonly first: Promise<void>
   /** Ends the wait between two attempts. */
   readonly now: () => void
+  readonly hasFailed: () => boolean
   readonly stop: () => void
 }
 
@@ -145,6 +147,7 @@ function keepConnected(
   let isStopped = false
   let isFirst = true
   let isFinal = false
+  let hasFailed = false
   let failures = 0
   let timer: ReturnType<typeof setTimeout> | undefined
   /** Runs between two attempts. */
@@ -153,6 +156,7 @@ function keepConnected(
 
   function again(lastedMs: number, code?: CloseCode): void {
     isFinal = code === 'final'
+    hasFailed = lastedMs === 0
     if (isStopped || isFinal) return
     failures = lastedMs >= (options.stableMs ?? stableMsDefault) ? 1 : failures + 1
     pause = setTimeout(attempt, backoffMs(failures, host.random(), options))
@@ -168,6 +172,7 @@ function keepConnected(
 
   async function attempt(): Promise<void> {
     pause = undefined
+    hasFailed = false
     const mayThrow = isFirst && options.url === undefined
     isFirst = false
     try {
@@ -207,6 +212,7 @@ function keepConnected(
   return {
     first: attempt(),
     now,
+    hasFailed: () => hasFailed,
     stop() {
       isStopped = true
       unsubscribe?.()

@@ -8,6 +8,7 @@ import { votersOf } from '../../node/members'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import { repeating } from '../../store/timers'
+import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine'
 import { isWatching, type LiveRequest, type WithLive } from './part'
 
@@ -17,11 +18,13 @@ export interface Source {
   readonly mark: () => string
   /** Why changes would go unnoticed now; undefined if they would not. */
   readonly problem: () => string | undefined
+  /** How long a read may take. */
+  readonly readMs: () => number
   readonly stop: () => void
 }
 
-/** How long a source may be quiet before it is asked, and how long its answer may take. */
-export const answerMs = 4000
+/** How long a source may be quiet before it is asked, and how long its answer may take unless it is known to be slow. */
+const answerMs = 4000
 const checkMs = answerMs / 2
 
 export function sourceOf(context: StoreContext, field: Field): Source {
@@ -33,6 +36,7 @@ export function sourceOf(context: StoreContext, field: Field): Source {
 
 function memberSource(context: StoreContext, { key, name: field }: Field): Source {
   let silent: readonly string[] = []
+  const waitMs = (leastMs: number) => answerWaitMs(context.state(), votersOf(context.state().members), 0, leastMs)
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
     const { links } = context.currentNode().peers
@@ -41,7 +45,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
       votersOf(context.state().members).filter(name => nowMs - (links.to(name)?.heardMs ?? nowMs) >= ms)
     for (const name of quietFor(answerMs)) links.to(name)?.write('ping')
     const before = silent
-    silent = quietFor(2 * answerMs)
+    silent = quietFor(answerMs + checkMs + waitMs(checkMs))
     if (silent.join() !== before.join()) context.watchers.tell()
   })
   return {
@@ -51,6 +55,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     },
     problem: () =>
       isWatching(context.state<WithLive>(), key) ? undefined : 'No server that reports changes is connected.',
+    readMs: () => 4 * waitMs(answerMs / 4),
     stop() {
       stopChecks()
       if (!context.isClosed) context.take<LiveRequest>({ kind: 'unwatch', key, field })
@@ -73,7 +78,7 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
   async function check(): Promise<void> {
     if (isAsking || (problem === undefined && clock.monotonicMs() - heardMs < answerMs)) return
     isAsking = true
-    const outcome = await strong.engine.read(keys, { deadlineMs: answerMs })
+    const outcome = await strong.timing.call(deadline => strong.engine.read(keys, deadline))
     isAsking = false
     if (outcome.kind === 'ok') heard(outcome.value[0]?.revision)
     else heard(undefined, outcome.reason)
@@ -86,6 +91,7 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
     // The engine may report an update of this store later than it answers it.
     mark: () => `${strong.updates(key)} ${revision}`,
     problem: () => problem,
+    readMs: () => Math.max(answerMs, strong.timing.answerMs()),
     stop() {
       stopChecks()
       void watching.then(unwatch => unwatch())

@@ -10,7 +10,7 @@ import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Subscribe } from '../../store/watchers'
 import { readAndSave, type Saveable, savedValue } from './handle-saved'
-import { answerMs, sourceOf } from './handle-source'
+import { sourceOf } from './handle-source'
 
 /** The last known value of a strong or quorum field. It is up to date only if `kind` is `current`. */
 export type LiveValue<V> =
@@ -54,6 +54,8 @@ const firstNoticeMs = 1000
 /** The pause between two reads while changes keep coming. It doubles with each failure. */
 const pauseMs = 50
 const pauseMsMax = 5000
+/** How often the deadline of a read doubles after failures. */
+const doublingsMax = 4
 
 const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending' })
 
@@ -142,7 +144,9 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
   async function refresh(): Promise<void> {
     const at = mark()
     isReading = true
-    const outcome = await read({ deadline: answerMs }).catch((error: Error) => failed(error.message))
+    // A source that is connected may be slower than anything measured here, as when its disk is.
+    const deadline = source.readMs() * 2 ** (source.problem() === undefined ? Math.min(failures, doublingsMax) : 0)
+    const outcome = await read({ deadline }).catch((error: Error) => failed(error.message))
     isReading = false
     if (ends.length === 0) return
     endedMs = clock.monotonicMs()

@@ -28,12 +28,12 @@ const sampleMsMax = 60_000
 /** Of the asks that are under way, this many are timed. */
 const asksMax = 16
 /** The shortest wait for an answer. */
-export const answerMsMin = 200
+const answerMsMin = 200
 /** Retries slow down to this pause, unless the peers are slower. */
 const retryMsMax = 2000
 /** How long an operation without a deadline waits for an answer, at least: from connected peers, and from others. */
-export const connectedSilenceMs = 10_000
-export const absentSilenceMs = 2400
+const connectedSilenceMs = 10_000
+const absentSilenceMs = 2400
 
 function timingOf({ voting: { timings }, outbox }: Node, peer: string): PeerTiming {
   const known = timings && champGet(timings, peer)
@@ -66,12 +66,6 @@ export function recordConnected(context: StepContext, { peer }: Connected): void
 /** Forgets a client, and keeps the samples of a member. Call it from the hook `disconnected`. */
 export function recordDisconnected(context: StepContext, peer: string): void {
   if (!votersOf(context.members).includes(peer)) forget(context, peer)
-}
-
-/** Records an answer time that the caller has measured itself. */
-export function recordSample(context: StepContext, peer: string, ms: number): void {
-  const { samplesMs, asks } = timingOf(context, peer)
-  setTiming(context, peer, { samplesMs: withSample(samplesMs, ms), asks })
 }
 
 /** Records that an ask is sent now, perhaps again. */
@@ -133,10 +127,11 @@ export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, l
   let waitMs = leastMs
   for (const peer of peers)
     waitMs = Math.max(waitMs, 2 * roundTripMs(node, peer), 2 * (timingOf(node, peer).samplesMs.at(-1) ?? 0))
-  const isConnected = misses > 1 && peers.some(peer => peer !== node.self && isReached(node, peer))
-  const doublings =
-    isConnected || peers.every(peer => peer === node.self) ? Math.max(0, misses - 1) : Math.floor(misses / 12)
-  return Math.ceil(Math.min(waitMs * 2 ** doublings, Math.max(retryMsMax, 2 * waitMs)))
+  if (misses < 2) return Math.ceil(waitMs)
+  const others = peers.filter(peer => peer !== node.self)
+  const isConnected = others.length === 0 || others.some(peer => isReached(node, peer))
+  const doublings = Math.min(8, isConnected ? misses - 1 : Math.floor(misses / 12))
+  return Math.ceil(Math.min(waitMs * (1 << doublings), Math.max(retryMsMax, 2 * waitMs)))
 }
 
 /**

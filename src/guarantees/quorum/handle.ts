@@ -22,7 +22,7 @@ import { isPlainDatum } from '../strong/register-value'
 import { copiesOf, type QuorumRecipe } from './copy'
 import type { Quorum } from './declaration'
 import { entriesFor, heldInEntries, standingFor } from './last-value'
-import { quorumProblem } from './level'
+import { quorumProblem, sizeAmong } from './level'
 import { quorumPart } from './part'
 import type { Held } from './records'
 
@@ -134,9 +134,14 @@ function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> 
   const { name: key, datum: declared } = field
   const datum = { declared, copies: copiesOf(declared.type) }
   const request = { kind: 'quorum', key, wantsCopy: true } as const
+  const needed = (members: readonly string[]) => sizeAmong(declared.read, members)
   return {
     async read(options) {
-      const outcome = await askMembers(context, { request, isRead: true, otherwise: declared.otherwise }, options)
+      const outcome = await askMembers(
+        context,
+        { request, isRead: true, otherwise: declared.otherwise, needed },
+        options,
+      )
       return mapOutcome(outcome, reply => {
         const held = (reply as Extract<NodeReply, { kind: 'shown' }>).value as Held
         if (!isSaved(context, field)) return standingFor({}, datum, held)
@@ -170,7 +175,7 @@ function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumFie
 /** What a recipe throws is thrown, and has changed nothing. */
 async function ask(
   context: StoreContext,
-  { name: key, label, datum: { otherwise } }: QuorumField,
+  { name: key, label, datum: { otherwise, read, write } }: QuorumField,
   recipe: QuorumRecipe | undefined,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
@@ -183,7 +188,10 @@ async function ask(
       ),
     )
   const request = { kind: 'quorum', key, ...(guarded && { recipe: guarded.recipe }) } as const
-  const outcome = await askMembers(context, { request, isRead: recipe === undefined, otherwise }, options)
+  const neededFirst = (members: readonly string[]) => sizeAmong(read, members)
+  const needed = (members: readonly string[]) => Math.max(neededFirst(members), recipe ? sizeAmong(write, members) : 0)
+  const question = { request, isRead: recipe === undefined, otherwise, needed, neededFirst }
+  const outcome = await askMembers(context, question, options)
   const thrown = guarded?.thrown()
   if (thrown !== undefined) throw thrown.error
   return mapOutcome(outcome, reply => (reply.kind === 'shown' ? reply.value : undefined))

@@ -8,7 +8,7 @@
 
 import { ok } from '../../core/base/outcome'
 import { lostWrites } from '../../core/base/protocol'
-import { partFor, persist, reply, setTimer, votingWith } from '../../node/effects'
+import { cancelTimer, partFor, persist, reply, setTimer, votingWith } from '../../node/effects'
 import { isAlone, isReliedOn, membersRecord, votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
@@ -42,7 +42,7 @@ export type RecoveryRequest =
 
 type RecoveryTimer = readonly ['recovery', 'catch up' | 'save'] | readonly ['recovery', 'check', turnsLeft: number]
 
-/** After a start, a member waits half a second at most for the handshakes of the others. */
+/** After a start, a member waits half a second for the handshakes of the others, or five round trips if that is longer. */
 const checkMs = 100
 const checkTurns = 5
 
@@ -68,9 +68,11 @@ export function recoveryPart(
       else acceptLoss(context)
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
-    connected(context, { peer }) {
-      if (otherMembers(context).includes(peer)) sendReport(context, [peer], 'ask')
-      else returnMark(context, peer)
+    connected(context, { peer, roundTripMs = 0 }) {
+      if (otherMembers(context).includes(peer)) {
+        sendReport(context, [peer], 'ask')
+        if (roundTripMs > checkMs) prolongCheck(context, roundTripMs)
+      } else returnMark(context, peer)
       forgetPeer(context, peer)
     },
     disconnected: forgetPeer,
@@ -177,6 +179,15 @@ function forgive(context: RecoveryContext, beforeMs: number): void {
 }
 
 const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
+
+/** On a slow link, the time of the check is over before the first member has connected. So it counts from that connection. */
+function prolongCheck(context: RecoveryContext, roundTripMs: number): void {
+  const { heard, needed } = context.recovery
+  if (needed === 0 || (heard.length > 0 && !isChecking(context))) return
+  context.voting = votingWith(context.voting, { deferred: context.voting.deferred ?? [] })
+  for (let turn = 1; turn < checkTurns; turn++) cancelTimer(context, ['recovery', 'check', turn])
+  setTimer(context, ['recovery', 'check', 0], checkTurns * roundTripMs)
+}
 
 function countHeard(context: RecoveryContext, from: string): void {
   const { heard, needed } = context.recovery

@@ -18,13 +18,11 @@ import type { Waiters } from '../../store/waiters'
 import { type CopyReader, copyReader } from './engine-copies'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
 import { type Register, registerOf } from './engine-registers'
+import { type EngineTiming, engineTiming } from './engine-timing'
 import { checkTypes } from './engine-types'
 import type { OtherVersions } from './field-data'
 import type { RegisterChange } from './messages'
 
-/** How long an operation without a deadline is tried, and how long one answer of the engine is awaited. */
-const triedMs = 10_000
-const answerMs = 3_000
 /** Of how many operations with an unknown outcome it is remembered when they were begun. */
 const unresolvedMax = 1000
 
@@ -42,6 +40,7 @@ export interface EngineStrong {
   /** Rejects with `InvariantError` `schema` if the engine holds a field as another type. */
   readonly checkTypes: (versions: OtherVersions, client: StrongEngine) => Promise<void>
   readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
+  readonly timing: EngineTiming
   /** Returns the key of a register in the engine. */
   readonly nameOf: (key: string) => string
   /** Returns how many updates of a register have ended here. */
@@ -70,6 +69,10 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
   const nameOf = (key: string) => names.get(key) as string
   const queue = engineQueue()
+  const timing = engineTiming(clock)
+  const silence = `The engine ${engine.label} has not answered yet.`
+  /** When an update succeeded last. */
+  let doneMs = Number.NEGATIVE_INFINITY
   /** The registers as this store has left them: an update that nobody else came before needs no read. */
   const known = new Map<string, Register>()
   /** Their revisions then, also where somebody is likely to have come since. */
@@ -80,7 +83,6 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   let problem: string | undefined
 
   function registersOf(run: Running, keys: readonly string[], endMs: number): Registers {
-    const deadline = () => ({ deadlineMs: Math.max(1, Math.min(answerMs, endMs - clock.monotonicMs())) })
     return {
       random,
       bytesMax: () => engine.valueBytesMax,
@@ -91,19 +93,20 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
         return all.length === keys.length ? all : undefined
       },
       async read() {
-        const outcome = await engine.read(keys.map(nameOf), deadline())
+        const outcome = await timing.call(deadline => engine.read(keys.map(nameOf), deadline), endMs)
         heard(run, outcome)
         return outcome.kind === 'ok' ? outcome.value.map(registerOf) : undefined
       },
       async write(writes) {
         for (const key of keys) known.delete(key)
-        const swap = await engine.compareAndSet(writes, deadline())
+        const swap = await timing.call(deadline => engine.compareAndSet(writes, deadline), endMs)
         heard(run, swap)
+        if (swap.kind === 'ok') run.problem = 'Every attempt conflicted with another write.'
         if (swap.kind === 'ok' && swap.value.kind === 'swapped')
           for (const [at, entry] of swap.value.entries.entries()) known.set(keys[at] as string, registerOf(entry))
         return swap
       },
-      update: engine.update && (make => update(run, keys, make, deadline())),
+      update: engine.update && (make => timing.call(deadline => update(run, keys, make, deadline), endMs)),
     }
   }
 
@@ -133,7 +136,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
 
   function heard<T>(run: Running, outcome: EngineOutcome<T>): void {
     problem = outcome.kind === 'ok' ? undefined : outcome.reason
-    run.problem = problem ?? 'Every attempt conflicted with another write.'
+    run.problem = problem ?? run.problem
   }
 
   /** After an unknown outcome operations go under another name, so that its row stays for who resumes it. */
@@ -150,11 +153,10 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   }
 
   async function ask({ keys, change, isQueued }: EngineAsk, options: AskOptions): Promise<Outcome<NodeReply>> {
-    const { deadline = isQueued ? undefined : triedMs, signal, operation } = options
+    const { deadline, signal, operation } = options
     const isRetry = change !== undefined && operation !== undefined
     const since = isRetry ? (unresolved.get(operation) ?? keys.map(() => 0)) : undefined
-    const problem = `The engine ${engine.label} has not answered yet.`
-    const run: Running = { id: operation, isRetry, since, isOpen: isRetry, isOver: false, problem }
+    const run: Running = { id: operation, isRetry, since, isOpen: isRetry, isOver: false, problem: silence }
     const endMs = deadline === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + duration(deadline)
     const registers = registersOf(run, keys, endMs)
     let outcome: Outcome<NodeReply> | undefined
@@ -167,9 +169,26 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
       }
       waiters.settle()
     }
-    const leave = queue.enter(change === undefined ? [] : keys, () => void go())
-    const over = (reason: string) => ended(run, `${reason} ${run.problem}`)
+    const over = (reason: string) => ended(run, `${run.problem} ${reason}`)
+    const startMs = clock.monotonicMs()
+    let turnMs: number | undefined
+    /** Its time starts with its turn, as long as the operations before it succeed. */
+    function expire(): void {
+      const leftMs = (turnMs ?? Math.max(startMs, doneMs)) + timing.triedMs() - clock.monotonicMs()
+      if (leftMs > 0) cancel = clock.after(leftMs, expire, false)
+      else {
+        outcome ??= over(`Timed out after ${clock.monotonicMs() - startMs} ms.`)
+        waiters.settle()
+      }
+    }
+    let cancel = deadline === undefined && !isQueued ? clock.after(timing.triedMs(), expire, false) : undefined
+    const leave = queue.enter(change === undefined ? [] : keys, () => {
+      turnMs = Math.max(startMs, doneMs)
+      void go()
+    })
     const reply = await waiters.wait({ check: () => outcome, over, deadline, signal })
+    cancel?.()
+    if (reply.kind === 'ok' && change !== undefined) doneMs = clock.monotonicMs()
     run.isOver = true
     leave()
     remember(reply, run)
@@ -183,6 +202,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     engine,
     checkTypes: (versions, client) => checkTypes({ ...parts, engine: client }, names, versions),
     ask,
+    timing,
     nameOf,
     updates: key => updates.get(key) ?? 0,
     copies: copies?.read,

@@ -76,7 +76,7 @@ const handshakeBytesMax = 40_000
 const frameOverheadBytes = 64
 /** The accepting peer counts slower: the timers of both often start together, and then both would ping. */
 const incomingSlowdown = 1.1
-/** The time between pings after the network has changed. Two without an answer are enough. */
+/** The time between pings after the network has changed, besides the round trip. Two without an answer are enough. */
 const doubtMs = 300
 
 /** Memory: at most `inboundBytesMax` that wait, and twice `messageBytesMax` of a message under way. */
@@ -291,7 +291,7 @@ export class Link {
   #doubt(): void {
     this.#cancelDoubt = undefined
     if (this.#quietTicks === 0) return
-    this.#cancelDoubt = this.setup.timers.after(doubtMs, () => this.#doubt())
+    this.#cancelDoubt = this.setup.timers.after(doubtMs + this.roundTripMs, () => this.#doubt())
     this.#tick(1, 'the network changed, and the peer did not answer')
   }
 

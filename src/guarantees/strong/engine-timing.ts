@@ -1,0 +1,47 @@
+/** Measures how long an engine takes to answer, and derives the timeouts of its calls and operations from that. */
+
+import type { EngineDeadline } from '../../store/engine-adapter'
+import type { Clock } from '../../store/platform'
+
+/** The shortest wait for one answer. It doubles after a timeout, up to the second number, unless the engine is known to be slower. */
+const answerMs = { least: 3000, most: 24_000 }
+/** An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer. */
+const triedMs = 10_000
+const triedAnswers = 32
+
+export interface EngineTiming {
+  /** Makes a call with a deadline that fits the engine, and ends by `endMs`. */
+  readonly call: <T extends { readonly kind: string }>(
+    run: (deadline: EngineDeadline) => Promise<T>,
+    endMs?: number,
+  ) => Promise<T>
+  /** Returns how long the next call may take. */
+  readonly answerMs: () => number
+  /** Returns how long an operation without a deadline is tried. */
+  readonly triedMs: () => number
+}
+
+export function engineTiming(clock: Clock): EngineTiming {
+  /** The times of the last answers, the newest last. */
+  let samplesMs: readonly number[] = []
+  let doubledMs = 0
+  const usualMs = (): number => samplesMs.toSorted((a, b) => a - b)[samplesMs.length >> 1] ?? 0
+  const waitMs = (): number => Math.max(answerMs.least, doubledMs, 2 * usualMs())
+  return {
+    async call(run, endMs = Number.POSITIVE_INFINITY) {
+      const [startMs, givenMs] = [clock.monotonicMs(), waitMs()]
+      const outcome = await run({ deadlineMs: Math.max(1, Math.min(givenMs, endMs - startMs)) })
+      const tookMs = Math.min(givenMs, clock.monotonicMs() - startMs)
+      if (outcome.kind === 'ok') {
+        samplesMs = [...samplesMs.slice(-4), tookMs]
+        // A write may take longer than a read, so only a quick answer ends the doubling.
+        if (tookMs < answerMs.least / 8) doubledMs = 0
+      }
+      // An adapter may give one server only half of the time.
+      else if (tookMs >= givenMs / 2) doubledMs = Math.max(doubledMs, Math.min(2 * givenMs, answerMs.most))
+      return outcome
+    },
+    answerMs: waitMs,
+    triedMs: () => Math.max(triedMs, triedAnswers * usualMs()),
+  }
+}
