@@ -612,7 +612,7 @@ describe('the storage of the server', () => {
   )
 
   test(
-    'that has lost data stops calls and follow-ups until acceptLoss',
+    'that has lost data fails calls until acceptLoss, while queued ones and follow-ups wait in order',
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       await shop.wait(calls.hold({ seat: 'B1' }))
@@ -622,8 +622,8 @@ describe('the storage of the server', () => {
       await shop.pass(2 * holdMs)
       expect([...server.orders.value]).toEqual([])
       await server.members.acceptLoss()
-      expect(await shop.wait(queued)).toMatchObject({ kind: 'ok' })
-      expect([...server.orders.value]).toEqual(['ann released B1', 'ann A1'])
+      expect(await shop.wait(Promise.all([queued, calls.note('next')]))).toMatchObject([{ kind: 'ok' }, { kind: 'ok' }])
+      expect([...server.orders.value]).toEqual(['ann released B1', 'ann A1', 'ann next'])
     }),
   )
 

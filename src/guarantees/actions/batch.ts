@@ -23,7 +23,7 @@ import { type Draft, draftOf, runAction } from './run'
 import { withoutFirst } from './schedule'
 import { publishStaged, writeStaged } from './staging'
 import type { ActionsContext, ActionsSettings, ActionsState, CallerRights, Reply, Staged } from './state'
-import { takeCall } from './waiting'
+import { takeCalls } from './waiting'
 
 /** A batch holds at most so many calls, and as many follow-ups. That bounds how long it blocks the process. */
 const batchMax = 500
@@ -54,16 +54,17 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
   const ended = pause === undefined ? runFollowUps(batch, state) : []
   const replies = new Map<string, Reply>()
-  for (let left = batchMax; left > 0; left--) {
-    const { from, ask } = takeCall(state) ?? {}
-    if (from === undefined || ask === undefined) break
+  takeCalls(state, pause !== undefined, batchMax, ({ from, ask }) => {
     const rights = settings.rightsOf(from)
+    // The caller sends it again on its next connection.
+    if (rights === undefined) return true
     const reply = replies.get(from) ?? { answers: [], hasEdits: false }
-    const result = rights && answer(batch, rights, ask, reply)
-    if (result === undefined) continue
+    const result = answer(batch, rights, ask, reply)
+    if (result === undefined) return false
     reply.answers.push({ operation: ask.operation, kind: result.kind, value: result.value })
     replies.set(from, reply)
-  }
+    return true
+  })
   forgetExpired(results, context.moment.wallMs)
   state.results = saveResults(context, results)
   state.followUps = followUps
@@ -128,7 +129,7 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
 
 const mayCall = ({ actions }: CallerRights, action: string): boolean => actions === true || actions.includes(action)
 
-/** Returns the result of a call, and runs it if it is new. Returns undefined if the caller has to ask again. */
+/** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
 function answer(batch: Batch, rights: CallerRights, ask: Ask, reply: Reply): Result | undefined {
   const { context, settings, results, followUps, pause } = batch
   const { operation, action, mode } = ask

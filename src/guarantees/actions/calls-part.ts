@@ -58,7 +58,7 @@ export type CallsRequest = { readonly to?: 'calls' } & (
 
 type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early']
 
-/** Calls without a result are sent again after this time, which doubles up to three times. */
+/** Calls are sent again if the oldest has no result after this time, which doubles up to three times. */
 const resendMs = 4000
 /** An acknowledgement waits this long for a call to travel with. */
 const ackMs = 1000
@@ -155,7 +155,6 @@ function takeAnswers(context: CallsContext, options: NodeOptions, answers: reado
 function receive(context: CallsContext, options: NodeOptions, from: string, message: CallsMessage): void {
   const { calls } = context
   if (from === calls.server) {
-    calls.resends = undefined
     if (calls.early.length === 0 && hasEdits(context, message)) takeAnswers(context, options, message.answers)
     else if (calls.unfinished < calls.end && calls.early.length < earlyMax) {
       if (calls.early.length === 0) setTimer(context, ['calls', 'early'], earlyMs)
@@ -226,7 +225,7 @@ function sendToServer(context: CallsContext, ask: Ask | undefined): void {
 /** Does all that the state allows now. */
 function advance(context: CallsContext, options: NodeOptions): void {
   const { calls } = context
-  const { acks } = calls
+  const { acks, unfinished } = calls
   const { server } = routeOf(context)
   const isNewServer = server !== calls.server
   if (isNewServer) {
@@ -241,6 +240,7 @@ function advance(context: CallsContext, options: NodeOptions): void {
   }
   if (!options.isVolatile) storeCalls(context)
   acknowledgeSaved(context)
+  if (calls.unfinished > unfinished) calls.resends = undefined
   for (const tab of tabsOf(context)) handCalls(context, options, tab)
   if (server !== undefined) sendCalls(context, options)
   if (calls.acks.size > 0 && (acks.size === 0 || isNewServer)) setTimer(context, ['calls', 'ack'], ackMs)

@@ -49,7 +49,7 @@ export interface Calls {
   readonly server: string | undefined
   /** The weight of those without a result. */
   readonly sentWeight: number
-  /** How often they were sent again since the last result. Undefined while that timer is not set. */
+  /** How often they were sent again since the oldest call got its result. Undefined while that timer is not set. */
   readonly resends: number | undefined
   /** The acknowledgements to send, by caller. */
   readonly acks: Champ<string, OperationId>

@@ -95,6 +95,7 @@ function emptyState(): ActionsState {
     waiting: emptyChamp(),
     first: 0,
     end: 0,
+    unseen: 0,
     loads: emptyChamp(),
     waitingBytes: 0,
     answered: emptyChamp(),
@@ -126,10 +127,11 @@ function forget(context: WithActions, peer: string): void {
 }
 
 /** Returns true if calls or follow-ups wait for a batch. */
-function hasWork(context: ActionsContext, settings: Pick<ActionsHost, 'isStopped'>): boolean {
-  const { waiting, answered, followUps } = context.actions
+function hasWork(context: ActionsContext, settings: ActionsSettings): boolean {
+  const { waiting, unseen, end, answered, followUps } = context.actions
   const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= context.moment.wallMs
-  return (waiting.size > 0 || (isDue && pauseOf(context) === undefined)) && !settings.isStopped()
+  if ((waiting.size === 0 && !isDue) || settings.isStopped()) return false
+  return pauseOf(context) === undefined || unseen < end
 }
 
 function isReady(context: ActionsContext, settings: ActionsSettings): boolean {

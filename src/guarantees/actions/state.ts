@@ -102,6 +102,8 @@ export interface ActionsState {
   readonly waiting: Champ<number, Waiting>
   readonly first: number
   readonly end: number
+  /** The first call that no batch has seen. Queued ones before it wait for the end of a pause. */
+  readonly unseen: number
   readonly loads: Champ<string, Load>
   /** The approximate memory of the waiting calls. */
   readonly waitingBytes: number

@@ -21,23 +21,27 @@ export function addCall(draft: Draft, from: string, ask: Ask): void {
   draft.waitingBytes += bytesOf(waiting)
 }
 
-function remove(draft: Draft, position: number): Waiting | undefined {
-  const waiting = champGet(draft.waiting, position)
-  if (waiting === undefined) return undefined
+function remove(draft: Draft, position: number): void {
+  const waiting = champGet(draft.waiting, position) as Waiting
   const { from, ask } = waiting
   const load = champGet(draft.loads, from) as Load
   const left = { positions: champDelete(load.positions, ask.operation as string), weight: load.weight - waiting.weight }
   draft.loads = left.positions.size === 0 ? champDelete(draft.loads, from) : champSet(draft.loads, from, left)
   draft.waiting = champDelete(draft.waiting, position)
   draft.waitingBytes -= bytesOf(waiting)
-  return waiting
 }
 
-/** Removes and returns the oldest call. */
-export function takeCall(draft: Draft): Waiting | undefined {
-  let waiting: Waiting | undefined
-  while (waiting === undefined && draft.first < draft.end) waiting = remove(draft, draft.first++)
-  return waiting
+/** Passes up to `count` calls to `end`, oldest first. During a pause, those for which it returns false keep their position. */
+export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (waiting: Waiting) => boolean): void {
+  let position = isPaused ? draft.unseen : draft.first
+  for (let left = count; left > 0 && position < draft.end; position++) {
+    const waiting = champGet(draft.waiting, position)
+    if (waiting === undefined) continue
+    if (end(waiting)) remove(draft, position)
+    left--
+  }
+  draft.unseen = Math.max(draft.unseen, position)
+  if (!isPaused) draft.first = position
 }
 
 export function dropCalls(draft: Draft, peer: string): void {

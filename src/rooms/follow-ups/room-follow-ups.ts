@@ -106,7 +106,7 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
   function isSettled(): boolean {
     const { followUps, staged, answered, waiting } = actionsNow()
     const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= clock.wallMs()
-    const isBusy = staged !== undefined || waiting.size > 0 || (isDue && pauseOf(context.state()) === undefined)
+    const isBusy = staged !== undefined || ((isDue || waiting.size > 0) && pauseOf(context.state()) === undefined)
     return !isBusy && untried === 0 && followUps.outgoing === seen
   }
 
