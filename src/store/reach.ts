@@ -84,7 +84,7 @@ export function connectionWatch(store: StoreContext, needed: Needed): Connection
 }
 
 /** Returns how long it is worth waiting for connections, as they are now. */
-function patienceMs(store: StoreContext): number {
+export function patienceMs(store: StoreContext): number {
   const { name: self, shell, peers } = store.currentNode()
   const { members } = shell.state
   const transports = store.options.peers ?? []

@@ -4,7 +4,9 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, readRoom, rooms } from 'meldkit/rooms'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { type Clock, open } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { WebSocket } from 'ws'
 import { systemClock } from '../../src/store/platform'
 import { deadline, gate, pause, revisionTable, socketTo, until, urlOf } from '../rooms/support'
 import { A1, actions, callsTo, contentOf, oneSale, queue, type Shop, schema, type User } from './shop'
@@ -95,6 +97,16 @@ test('a server without authorize lets every client call, and one with a wrong li
   await Promise.all([store.close(), server.close()])
   expect(String(errors.splice(0)[0])).toContain('actions cannot list "by"')
   await expect(rooms(schema, { port: 0, actions: {} as never })).rejects.toThrow('must come from actionsOf')
+})
+
+test('a call without a deadline fails when connecting has failed, without waiting for a timeout', async () => {
+  const { server } = await serve()
+  const url = `${urlOf(server)}/jazz`
+  await server.close()
+  const socket = webSocket(url, { WebSocket: WebSocket as never })
+  const store = await open(schema, { peers: [socket], clock: { ...systemClock, monotonicMs: () => 0 } })
+  expect(await callsTo(store).buy(A1)).toEqual({ kind: 'failed', reason: 'Not connected to the server.' })
+  await store.close()
 })
 
 describe('a follow-up in another room', () => {

@@ -10,6 +10,7 @@ import type { Part } from '../../node/part'
 import type { StoreContext } from '../../store/context'
 import { newName } from '../../store/own-name'
 import { soon } from '../../store/platform'
+import { patienceMs } from '../../store/reach'
 import type { ReachedOptions } from '../../store/receipt'
 import { checkDeadline } from '../../store/waiters'
 import { absentPart } from './absent-part'
@@ -33,10 +34,8 @@ export interface Caller {
   readonly acknowledge: (operation: OperationId) => void
 }
 
-/** Without a deadline, a call waits this long while its store is connecting, or if it was sent before. */
-const connectingMs = 30_000
-/** The same if the transports do not tell whether they are connecting. */
-const absentMs = 5000
+/** How long a call waits for its server if it was sent before, or if the two are still comparing their data. */
+const reconnectMs = 30_000
 const lookMs = 50
 
 const none: readonly PendingCall[] = /* @__PURE__ */ Object.freeze([])
@@ -116,8 +115,8 @@ function newCaller(context: StoreContext): Caller {
       const route = routeOf(context.state())
       awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
       if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
-      const limitMs = route.isFinal ? 0 : entry?.isSent ? connectingMs : patienceMs(context)
-      if (clock.monotonicMs() - (awayMs as number) >= limitMs) return giveUp(ask, '')
+      const waitedMs = clock.monotonicMs() - (awayMs as number)
+      if (route.isFinal || waitedMs >= limitMs(context, entry?.isSent === true)) return giveUp(ask, '')
       lookLater()
       return undefined
     }
@@ -182,11 +181,8 @@ function checkOperation(what: string, operation: unknown): void {
   })
 }
 
-/** Returns how long a call that was not sent waits for a connection. */
-function patienceMs(context: StoreContext): number {
-  const { shell, peers } = context.currentNode()
-  if (!context.isWaitedFor || context.refusals.problem() !== undefined) return 0
-  const { upstream } = shell.state.outbox
-  const isGreeting = upstream !== undefined || [...peers.links.all].some(({ stage }) => stage !== 'open')
-  return isGreeting ? connectingMs : absentMs
+/** Returns how long a call without a deadline waits for a connection. */
+function limitMs(context: StoreContext, isSent: boolean): number {
+  if (isSent || context.state().outbox.upstream !== undefined) return reconnectMs
+  return context.isWaitedFor ? patienceMs(context) : 0
 }
