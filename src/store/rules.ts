@@ -132,7 +132,7 @@ export class RuledAccess implements Access {
     const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
     const peer = this.#known.get(change.from)
     const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
-    const may = isOfRights && change.data.length === 0 ? canChangeAgreed : canChange
+    const may = isOfRights && change.of === 'strong' && change.data.length === 0 ? canChangeAgreed : canChange
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && may(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
