@@ -203,7 +203,7 @@ async function main(): Promise<void> {
     )
     .filter(isWanted)
   const costs = await measured(costJobs, count)
-  const postgres = await startPostgres()
+  const postgres = await startPostgres({ isSynced: true })
   const durationMs = 5000 * scale
   const rateJobs = hows
     .flatMap(how => [

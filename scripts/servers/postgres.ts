@@ -16,9 +16,10 @@ export interface PostgresServer extends ServerGroup {
   readonly standby: (name: string) => Promise<ServerNode>
 }
 
-export function startPostgres(): Promise<PostgresServer> {
+/** With `isSynced`, commits wait for the disk, as a benchmark needs it. */
+export function startPostgres({ isSynced = false } = {}): Promise<PostgresServer> {
   return startGroup<PostgresServer>('postgres', async pen => {
-    const primary = await added(pen, 'postgres', data => [
+    const primary = await added(pen, 'postgres', isSynced, data => [
       ...['initdb', '-D', data, '-U', 'postgres', '-A', 'trust'],
       ...['-E', 'UTF8', '--locale=C', '--no-sync'],
     ])
@@ -27,7 +28,7 @@ export function startPostgres(): Promise<PostgresServer> {
       url: `postgres://postgres@${primary.address}/postgres`,
       async standby(name) {
         const server = ['-h', '127.0.0.1', '-p', String(primary.port), '-U', 'postgres']
-        const node = await added(pen, name, data => [
+        const node = await added(pen, name, isSynced, data => [
           ...['pg_basebackup', ...server, '-D', data, '-d', `application_name=${name}`],
           ...['-R', '-X', 'stream', '-c', 'fast', '--no-sync'],
         ])
@@ -39,7 +40,12 @@ export function startPostgres(): Promise<PostgresServer> {
 }
 
 /** A server that does not run yet, with the data that a program of PostgreSQL has made for it. */
-async function added(pen: Pen, name: string, maker: (data: string) => readonly string[]): Promise<ServerNode> {
+async function added(
+  pen: Pen,
+  name: string,
+  isSynced: boolean,
+  maker: (data: string) => readonly string[],
+): Promise<ServerNode> {
   const [port = 0] = await freePorts(1)
   const data = join(pen.folder, `${name}-data`)
   mkdirSync(data, { mode: 0o700 })
@@ -51,7 +57,7 @@ async function added(pen: Pen, name: string, maker: (data: string) => readonly s
     port,
     unix_socket_directories: '',
     // What was written survives the death of the server all the same, only not that of the machine.
-    fsync: 'off',
+    fsync: isSynced ? 'on' : 'off',
   }
   const given = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`])
   return pen.add({

@@ -73,7 +73,7 @@ export function queueOf({ strong }: StrongContext, key: string): ClientQueue {
 }
 
 export function setQueue(context: StrongContext, key: string, parts: Partial<ClientQueue>): void {
-  const queues = new Map(context.strong.queues).set(key, { ...queueOf(context, key), ...parts })
+  const queues = context.strong.queues.with(key, { ...queueOf(context, key), ...parts })
   context.strong = strongWith(context.strong, { queues })
 }
 

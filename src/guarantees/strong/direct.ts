@@ -64,7 +64,7 @@ function accept(context: StrongContext, key: string, value: RegisterValue): void
   const promised = ballotOf(counter, proposer)
   storeVote(context, key, { promised, accepted: ballotOf(counter - 1, proposer), value: state })
   const hint = { counter, promised: { ballot: promised, state } }
-  context.strong = strongWith(context.strong, { hints: new Map(context.strong.hints).set(key, hint) })
+  context.strong = strongWith(context.strong, { hints: context.strong.hints.with(key, hint) })
   if (context.strong.queues.has(key)) moveQueue(context, key, state)
 }
 

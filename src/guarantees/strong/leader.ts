@@ -58,5 +58,5 @@ export function forgetLeader(context: StrongContext, key: string): void {
   const { queues } = context.strong
   const queue = queues.get(key)
   if (queue !== undefined)
-    context.strong = strongWith(context.strong, { queues: new Map(queues).set(key, { ...queue, leader: undefined }) })
+    context.strong = strongWith(context.strong, { queues: queues.with(key, { ...queue, leader: undefined }) })
 }

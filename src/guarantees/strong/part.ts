@@ -3,6 +3,7 @@
  */
 
 import { invariant, show } from '../../core/base/error'
+import { orderedMap } from '../../core/collections/ordered-map'
 import { votingWith } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
@@ -114,7 +115,7 @@ export function agreedPart(
     },
     votesLost(context) {
       dropLostVotes(context)
-      context.strong = strongWith(context.strong, { hints: new Map() })
+      context.strong = strongWith(context.strong, { hints: orderedMap() })
       for (const run of context.strong.running) retry(context, run)
     },
     epochChanged: strongInNewEpoch,

@@ -71,10 +71,10 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
     ended: [],
     running: [],
     waiting: [],
-    hints: new Map(),
+    hints: orderedMap(),
     proxy: undefined,
     move: undefined,
-    queues: new Map(),
+    queues: orderedMap(),
     relays: new Map(),
     isRelayTimed: false,
     avoided: new Map(),
@@ -152,8 +152,7 @@ function begin(
   const proxies = leader === undefined ? proxiesOf(context) : [leader]
   const system = proxies === undefined ? configurationOf(members).system : counts(proxies, { read: 1, write: 1 })
   // A promise is for one operation only.
-  const kept = new Map(hints)
-  kept.delete(key)
+  const kept = hints.has(key) ? hints.with(key, { counter: 0 }) : hints
   const isServedRead = proxies !== undefined && work.kind === 'read'
   const options = {
     system,
@@ -461,7 +460,7 @@ export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): vo
 export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
   // Nobody answers one that was removed, so what waits there would wait for ever.
-  context.strong = strongWith(context.strong, { hints: new Map(), waiting: context.isRemoved ? [] : waiting })
+  context.strong = strongWith(context.strong, { hints: orderedMap(), waiting: context.isRemoved ? [] : waiting })
   const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
   for (const each of told) reply(context, each.id, refusalOf(each, removed))
   abortOutdated(context, context.strong.running, (run, event) => step(context, run, event))

@@ -2,6 +2,7 @@
  * What a node remembers between its strong operations: the member that carries them out, and the hint for the next one.
  */
 
+import { orderedMap } from '../../core/collections/ordered-map'
 import { votersOf } from '../../node/members'
 import { ballotOf } from '../../quorum/ballot'
 import type { CasHint } from '../../quorum/cas-operation'
@@ -33,11 +34,11 @@ export function chooseProxy(context: StrongContext): void {
 export function setProxy(context: StrongContext, proxy: string | undefined): void {
   const { strong } = context
   const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
-  context.strong = strongWith(strong, { proxy, hints: isSameWay ? strong.hints : new Map() })
+  context.strong = strongWith(strong, { proxy, hints: isSameWay ? strong.hints : orderedMap() })
 }
 
 export function setHint(context: StrongContext, key: string, hint: CasHint<RegisterValue>): void {
-  context.strong = strongWith(context.strong, { hints: new Map(context.strong.hints).set(key, hint) })
+  context.strong = strongWith(context.strong, { hints: context.strong.hints.with(key, hint) })
 }
 
 /**

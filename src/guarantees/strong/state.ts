@@ -43,13 +43,13 @@ export interface StrongState {
   readonly running: readonly RunningOperation[]
   readonly waiting: readonly WaitingOperation[]
   /** What the last operation of a key left for the next. */
-  readonly hints: ReadonlyMap<string, CasHint<RegisterValue>>
+  readonly hints: OrderedMap<CasHint<RegisterValue>>
   /** A member that carries out what this node does to strong data, which has no vote; undefined until one has offered it. */
   readonly proxy: string | undefined
   /** A change of members that this node carries out. */
   readonly move: Move | undefined
   /** The peers without a vote that use a register through this member, by key. */
-  readonly queues: ReadonlyMap<string, ClientQueue>
+  readonly queues: OrderedMap<ClientQueue>
   /** What was passed on to other members for peers, by operation and attempt. */
   readonly relays: ReadonlyMap<string, Relay>
   readonly isRelayTimed: boolean

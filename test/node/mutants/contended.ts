@@ -19,7 +19,7 @@ function madeIn(event: NodeEvent): (Asked & { readonly from: string }) | undefin
 const withQueue = (state: NodeState, key: string, parts: Partial<ClientQueue>): NodeState => {
   const queue = state.strong.queues.get(key)
   if (queue === undefined) return state
-  const queues = new Map(state.strong.queues).set(key, { ...queue, ...parts })
+  const queues = state.strong.queues.with(key, { ...queue, ...parts })
   return { ...state, strong: { ...state.strong, queues } }
 }
 
