@@ -132,7 +132,7 @@ function namesDots({ tag, children }: AnyCrdt): boolean {
 }
 
 /** The dots that a state names one by one, live or gone. `namesAll` is false if it carries fields, which may be of any type. */
-function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
+export function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
   let dots: CollectedDots
   if (state === type.bottom) return { dots: emptyContext(), namesAll: true }
   const writer: Writer = Object.assign(sizeWriter(), {

@@ -1,8 +1,10 @@
 // A change of a quorum map costs the same in a small and a large one.
 
+import { change, encode, lwwMap, merge, replica } from 'meldkit'
 import { expect, test } from 'vitest'
+import { extended, historyOf } from '../../src/guarantees/quorum/history'
 import { byDepth } from '../support/depth'
-import { stepsOfAsync } from '../support/steps'
+import { stepsOf, stepsOfAsync } from '../support/steps'
 import { inHall, members, type World } from './quorum-maps'
 
 const sales = 20
@@ -46,3 +48,23 @@ test.each(['seats', 'exact'] as const)(
     expect(large.disk).toBeLessThan(400)
   }),
 )
+
+test('a change that arrives after the one that replaces it costs the same in a larger map', () => {
+  const type = lwwMap<number>()
+  const stepsAt = (size: number): number => {
+    const [full] = change(type, replica(type, 'ann'), rows =>
+      Array.from({ length: size }, (_, i) => rows.set(`${i}`, i)),
+    )
+    const [bob, first] = change(type, replica(type, 'bob', full), rows => [rows.set('1', 0), rows.set('new', 0)])
+    const [, second] = change(type, replica(type, 'cy', bob), rows => rows.set('1', -1))
+    const empty = historyOf(type).copy
+    const [early, late] = [merge(type, empty, second as typeof empty), merge(type, empty, first as typeof empty)]
+    let history = extended(type, historyOf(type, merge(type, empty, full as typeof empty)), early)
+    const steps = stepsOf(() => {
+      history = extended(type, history, late)
+    })
+    expect(encode(type, history.copy)).toEqual(encode(type, merge(type, bob, second)))
+    return steps
+  }
+  expect(stepsAt(5000) / stepsAt(100)).toBeLessThan(1.5)
+})

@@ -34,7 +34,8 @@ export function answerTo(
       : { to: 'quorum', kind: 'nothing', name }
   const changes = history && changesAfter(history, ...known)
   const lacksHistory = hiddenFor(context, from).some(isHistory)
-  const newer = changes && encodeChanges(copies, lacksHistory ? withoutReplaced(copies, changes) : changes)
+  const shown = changes && lacksHistory ? withoutReplaced(copies, changes) : changes
+  const newer = shown && encodeChanges(copies, shown)
   const about = { to: 'quorum', kind: 'changes', name, key, hash: (history ?? noVersion).hash } as const
   if (newer !== undefined) return { ...about, isWhole: false, copies: newer }
   if (copy !== undefined && isReached(context, from) && from !== context.self) {
@@ -49,7 +50,9 @@ export function answerTo(
  * Joins changes of which one replaces values of another. Separate changes are quicker to merge for a reader that has
  * some of them.
  */
-function withoutReplaced({ join }: Copies, changes: readonly Rows[]): readonly Copy[] {
+function withoutReplaced({ join }: Copies, changes: readonly Rows[]): readonly Copy[] | undefined {
+  // Only the whole copy is without these.
+  if (changes.some(({ isOvertaken }) => isOvertaken)) return undefined
   let all = emptyContext()
   for (const { seen, ahead } of changes) {
     if (!contextsDisjoint(seen, all) || !contextsDisjoint(ahead, all))

@@ -18,13 +18,18 @@ import {
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { countReplicas, eachReplica, getOf } from '../../core/clock/replica-map'
 import { hashWriter } from '../../core/codec/hash-writer'
+import { type AnyChamp, champEntries, champGet, champUpdate } from '../../core/collections/champ'
+import { dotsIn } from '../../node/change-filter'
 import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import { type Delta, type DeltaLink, emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 
 /** A whole copy, or some changes of it. */
-export type Rows = Delta<AnyCrdt>
+export interface Rows extends Delta<AnyCrdt> {
+  /** Set for changes with values that were replaced before they arrived. */
+  readonly isOvertaken?: true
+}
 
 /** The changes that a copy contains. */
 export interface Version {
@@ -88,12 +93,12 @@ export function historyOf(type: AnyCrdt, copy: Rows = { ...emptyDelta(type), nam
  * @throws ForkedReplicaError
  */
 export function extended(type: AnyCrdt, before: History, given: Rows): History {
-  const copy = merge(type, before.copy, given)
+  const isNews = contextsDisjoint(before.seen, given.seen)
+  const isOvertaken = isNews && !contextsDisjoint(before.copy.ahead, given.seen)
+  const copy = isOvertaken ? mergeOvertaken(type, before.copy, given) : merge(type, before.copy, given)
   if (copy === before.copy) return before
   if (before.hash === noVersion.hash) return historyOf(type, copy)
-  // Otherwise it has content that is not new, or that was removed before it came.
-  const isNews = contextsDisjoint(before.seen, given.seen) && contextsDisjoint(before.copy.ahead, given.seen)
-  const rows = isNews ? given : diff(type, copy, before.copy)
+  const rows = isOvertaken ? { ...given, isOvertaken } : isNews ? given : diff(type, copy, before.copy)
   const isFull = before.room < 0
   return {
     ...versionWith(before, rows.seen, copy.seen),
@@ -102,6 +107,17 @@ export function extended(type: AnyCrdt, before: History, given: Rows): History {
     old: isFull ? before.young : before.old,
     room: (isFull ? generationBytes(copy) : before.room) - heapSize(rows),
   }
+}
+
+/** Merges changes whose removals came first. `merge` would search all rows for these, but a dot belongs to one row. */
+function mergeOvertaken(type: AnyCrdt, held: Rows, given: Rows): Rows {
+  const unnamed = subtractContexts(given.seen, dotsIn(type, given.state).dots)
+  if (!contextsDisjoint(held.ahead, unnamed)) return merge(type, held, given)
+  const keys = [...champEntries(given.state as AnyChamp)].map(([key]) => key)
+  const withRows = (into: AnyChamp, from: AnyChamp): AnyChamp =>
+    keys.reduce((map, key) => champUpdate(map, key, () => champGet(from, key)), into)
+  const part = merge(type, { ...held, state: withRows(type.bottom, held.state) }, given)
+  return { ...part, state: withRows(held.state, part.state) }
 }
 
 function* entriesOf({ young, old }: History): Iterable<Entry> {
