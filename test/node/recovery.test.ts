@@ -41,7 +41,10 @@ test('a copy that goes on writing never includes a later write of its original',
   )
 })
 
-const mark = fc.record({ life: fc.maxSafeNat(), count: fc.maxSafeNat() }, { noNullPrototype: true })
+const mark = fc.record(
+  { life: fc.maxSafeNat(), count: fc.maxSafeNat(), proof: fc.integer({ min: 1, max: 2 ** 52 }) },
+  { noNullPrototype: true, requiredKeys: ['life', 'count'] },
+)
 const report = fc.record(
   {
     history: fc.record({ floor: fc.maxSafeNat(), lives: fc.array(mark, { maxLength: livesMax }) }),

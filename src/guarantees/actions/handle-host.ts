@@ -12,6 +12,7 @@ import type { OpenStore } from '../../store/open-store'
 import { membersFor } from '../../store/own-name'
 import { roomNameIn } from '../../store/own-room'
 import { fieldsWith, shownFields } from '../../store/plan'
+import { withProofs } from '../recovery/proofs'
 import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
 import type { ActionsHost, CallerRights } from './state'
@@ -98,5 +99,9 @@ function serve(
       })
     },
   }
-  return settings => actionsPart(host, settings) as Part
+  const part: OwnPart = settings => actionsPart(host, settings) as Part
+  if (disk.found === undefined || plan.agreed.length === 0) return part
+  const fresh = Uint8Array.from({ length: 16 }, () => context.random() >>> 24)
+  const place = JSON.stringify([name, options.store ?? 'meldkit', link && context.supervisor.room])
+  return settings => withProofs(part(settings), fresh, place) as Part
 }

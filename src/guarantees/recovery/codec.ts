@@ -29,30 +29,40 @@ export interface RecoveryMessage extends Report {
 
 const kinds = ['ask', 'handshake', 'update'] as const
 
-function writeMark({ head }: BlobWriter, { life, count }: Mark): void {
+/** Added to the number of the loss if each mark is followed by its proof, or by 0. Other reports are those of release 0ea9a66. */
+const provenFlag = 64
+
+function writeMark({ head }: BlobWriter, { life, count, proof = 0 }: Mark, hasProofs: boolean): void {
   head.uint(life)
   head.uint(count)
+  if (hasProofs) head.uint(proof)
 }
 
-const readMark = ({ head }: BlobReader): Mark => ({ life: head.uint(), count: head.uint() })
+function readMark({ head }: BlobReader, hasProofs: boolean): Mark {
+  const [life, count, proof] = [head.uint(), head.uint(), hasProofs ? head.uint() : 0]
+  return proof === 0 ? { life, count } : { life, count, proof }
+}
 
 function writeReport(to: BlobWriter, { history, marks, loss }: Report): void {
-  to.head.uint(losses.indexOf(loss))
+  const hasProofs = [...history.lives, ...marks.values()].some(mark => mark.proof !== undefined)
+  to.head.uint(losses.indexOf(loss) + (hasProofs ? provenFlag : 0))
   to.head.uint(history.floor)
-  to.head.list(history.lives, mark => writeMark(to, mark))
+  to.head.list(history.lives, mark => writeMark(to, mark, hasProofs))
   to.head.list([...marks], ([name, mark]) => {
     writeText(to, name)
-    writeMark(to, mark)
+    writeMark(to, mark, hasProofs)
   })
 }
 
 function readReport(from: BlobReader): Report {
   const { head } = from
-  const [number, floor] = [head.uint(), head.uint()]
+  const [first, floor] = [head.uint(), head.uint()]
+  const hasProofs = first >= provenFlag
+  const number = hasProofs ? first - provenFlag : first
   if (number >= losses.length) head.refuse('a kind of loss', number, 'upgrade')
-  const lives = head.list(() => readMark(from))
+  const lives = head.list(() => readMark(from, hasProofs))
   if (lives.length > livesMax) head.refuse(`at most ${livesMax} starts`, lives.length)
-  const marks = new Map(head.list(() => [readText(from), readMark(from)] as const))
+  const marks = new Map(head.list(() => [readText(from), readMark(from, hasProofs)] as const))
   return { history: { floor, lives }, marks, loss: losses[number] }
 }
 

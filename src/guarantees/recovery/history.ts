@@ -9,6 +9,13 @@
 export interface Mark {
   readonly life: number
   readonly count: number
+  /** Shows that the member has made this mark. Only a member with actions adds it, and only for clients. */
+  readonly proof?: number
+}
+
+/** A part that makes the proofs of marks (`proofs.ts`). */
+export interface Prover<State = unknown> {
+  prove(state: State, mark: Mark): number
 }
 
 /** The writes that a storage holds. */

@@ -48,9 +48,10 @@ const checkTurns = 5
 
 /** Makes the part. `keys` are those of the schema's strong and quorum fields. */
 export function recoveryPart(
-  { sync, isVolatile = false, changeFilter }: NodeOptions,
+  options: NodeOptions,
   keys: readonly string[],
 ): Part<WithRecovery, RecoveryMessage, RecoveryRequest, RecoveryTimer> {
+  const { sync, isVolatile = false } = options
   const isReliable = sync?.isReliable === true
   return {
     name: 'recovery',
@@ -86,7 +87,7 @@ export function recoveryPart(
       const voters = votersOf(context.members)
       if (voters.includes(from)) (voters.includes(context.self) ? receiveReport : witness)(context, from, report)
       // Without a storage, the loss of all data at a restart is expected.
-      else if (!isVolatile) checkReturned(context, from, report, changeFilter)
+      else if (!isVolatile) checkReturned(context, from, report, options, keys)
     },
     timer(context, timer) {
       if (timer[1] === 'catch up') catchUp(context)

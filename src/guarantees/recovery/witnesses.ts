@@ -6,14 +6,14 @@
  */
 
 import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import type { ChangeFilter } from '../../node/change-filter'
 import { persist, send, setTimer } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
 import type { NodeEffect } from '../../node/node-event'
 import type { AskName, NodeMessage } from '../../node/node-message'
-import type { NodeState } from '../../node/node-state'
+import type { NodeOptions, NodeState } from '../../node/node-state'
+import { fieldsIn } from '../../node/replicated/partial-state'
 import { encodeReport, type RecoveryMessage, type Report } from './codec'
-import { includes, type Mark, noWrites, withFloor } from './history'
+import { includes, type Mark, noWrites, type Prover, withFloor } from './history'
 import { lose, setLoss } from './loss'
 import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecovery } from './state'
 
@@ -55,7 +55,15 @@ export function informClients(context: RecoveryContext, { recovery: before }: Pa
     peers.push(effect.to)
   }
   if (informed !== all) update(context, { informed })
-  if (peers.length > 0) sendFirst(context, peers, { history: { floor: 0, lives }, marks: noMarks, loss })
+  if (peers.length === 0) return
+  const history = { floor: 0, lives: lives.map(mark => withProof(context, mark)) }
+  sendFirst(context, peers, { history, marks: noMarks, loss })
+}
+
+/** Returns the mark as it is if this member has no actions. */
+function withProof(context: RecoveryContext, mark: Mark): Mark {
+  const prover = context.parts.find(part => 'prove' in part) as Prover | undefined
+  return prover === undefined ? mark : { ...mark, proof: prover.prove(context, mark) }
 }
 
 /** Earlier releases would take the sender for another member. */
@@ -81,7 +89,7 @@ export function witness(context: RecoveryContext, from: string, { history, loss 
 export function keepMark(context: RecoveryContext, member: string, mark: Mark): void {
   const { witnessed, isWitnessedDirty } = context.recovery
   const known = witnessed.get(member)
-  if (known?.life === mark.life && known.count === mark.count) return
+  if (known?.life === mark.life && known.count === mark.count && known.proof === mark.proof) return
   if (!isWitnessedDirty) setTimer(context, ['recovery', 'save'], saveMs)
   update(context, { witnessed: new Map(witnessed).set(member, mark), isWitnessedDirty: true })
 }
@@ -100,17 +108,24 @@ export function returnMark(context: RecoveryContext, member: string): void {
     sendFirst(context, [member], { history: noWrites, marks: new Map([[member, mark]]), loss: undefined })
 }
 
-/** Stops a sole member if it lacks the write that a client returns. It believes clients that may change such data or call actions. */
+/** Stops a sole member if it lacks the write that a client returns, and believes that client. */
 export function checkReturned(
   context: RecoveryContext,
   from: string,
   { marks }: Report,
-  changeFilter: ChangeFilter | undefined,
+  { changeFilter, groups = {} }: NodeOptions,
+  keys: readonly string[],
 ): void {
   const { history, loss } = context.recovery
   const mark = marks.get(context.self)
   if (mark === undefined || !isAlone(context) || includes(history, mark)) return
-  if (changeFilter?.({ of: 'strong', from, writers: [from], data: [], value: {} }, true) !== undefined) return
+  const mayChange = (...data: string[]): boolean =>
+    changeFilter?.({ of: 'strong', from, writers: [from], data, value: {} }, true) === undefined
+  const { proof, ...bare } = mark
+  // A running start has all its writes, unless its process was replaced by a snapshot of its memory. Only a proof shows that.
+  const isTrusted = mark.life !== context.life && keys.some(key => fieldsIn(groups, key).some(name => mayChange(name)))
+  // Without fields, the filter also accepts a client that may only call actions.
+  if (!isTrusted && !(proof !== undefined && mayChange() && proof === withProof(context, bare).proof)) return
   update(context, { history: withFloor(history, Math.min(mark.count, countMax)) })
   if (loss === undefined) lose(context, 'older', from)
 }
