@@ -5,7 +5,7 @@
  * the right rows. So selling a free seat takes one round trip, and never loads the map.
  */
 
-import { recordOf } from '../../core/codec/value'
+import { checkValue } from '../../core/codec/check-value'
 import type { TypedField } from '../membership/field-types'
 import { LogTail, RowLog } from '../rows/row-log'
 import { hasRows, noKeysUsed } from '../rows/used-keys'
@@ -13,7 +13,7 @@ import { decoded, isTypeConflict, type OtherVersions } from './field-data'
 import type { FieldUse, RegisterChange } from './messages'
 import { datumIn, layoutEntry, type RegisterValue } from './register-value'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
-import type { Scope } from './row-state'
+import type { RowCall, Scope } from './row-state'
 import type { Entries } from './state-diff'
 
 /** What a client knows for a run. */
@@ -40,8 +40,39 @@ export interface Attempt {
 /** A recipe that uses more keys is treated like an iteration, since its keys could outgrow the map. */
 const keysMax = 20_000
 
+/** A recipe that finds one more key with each answer gets the whole map after this many, or sooner on a slow link. */
+const fetchesMax = 16
+const slowFetches = { count: 3, ms: 3000 }
+
+/** What a call asks for next. Without `run`, it only reads. */
+export interface NextAsk extends Pick<RowCall, 'scope' | 'fetches'> {
+  readonly uses: readonly FieldUse[]
+  readonly run: Attempt | undefined
+}
+
+/** Runs the recipe of a call on single rows, or else on whole fields once it has them. */
+export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, nowMs: number): NextAsk {
+  const { request, whole, partial, answers } = call
+  const { fields } = request.rows
+  const scope = call.scope === 'rows' ? 'whole' : call.scope
+  const assumed: Assumed = { fields, whole, partial, scope, salt: call.attempt, versions }
+  let { fetches } = call
+  if (request.kind === 'read') return { uses: wholeUses(assumed), run: undefined, scope, fetches }
+  const onRows = call.scope === 'rows' ? attemptOnRows(request.change, assumed) : undefined
+  if (onRows !== undefined) {
+    const fetched = answers === 0 ? undefined : new Set(call.ask?.uses[0]?.keys)
+    if (fetched && onRows.uses[0]?.keys?.some(key => !fetched.has(key))) fetches++
+    const isSlow = fetches >= fetchesMax || (fetches >= slowFetches.count && nowMs - call.startMs >= slowFetches.ms)
+    if (!isSlow) return { uses: onRows.uses, run: onRows, scope: 'rows', fetches }
+  }
+  // A run on whole fields that were never fetched would only waste a write.
+  const isFetched = answers > 0 ? partial === undefined : fields.every(({ name }) => datumIn(whole, name) !== undefined)
+  const run = isFetched ? attemptOnWhole(request.change, assumed) : undefined
+  return { uses: run?.uses ?? wholeUses(assumed), run, scope, fetches }
+}
+
 /** Returns the uses that ask for whole fields, or for what they have gained. */
-export function wholeUses({ fields, whole, scope }: Pick<Assumed, 'fields' | 'whole' | 'scope'>): readonly FieldUse[] {
+function wholeUses({ fields, whole, scope }: Pick<Assumed, 'fields' | 'whole' | 'scope'>): readonly FieldUse[] {
   return fields.map(({ name, type }) => ({
     name,
     keys: undefined,
@@ -63,7 +94,7 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
   try {
     const digest = digestOfKeys(field, decoded(field, before, versions), keys, salt)
     const uses = [{ name: field.name, keys, digest, layout: layoutHash(field.type) }]
-    return { uses, entries: changedEntries(uses, before, data), result, data }
+    return { uses, entries: changedEntries(uses, before, data), result: checkValue(result ?? null), data }
   } catch (error) {
     // The run has failed for the same reason, which the whole field will show.
     if (isTypeConflict(error)) return undefined
@@ -72,22 +103,20 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
 }
 
 /** Runs a recipe on whole fields. */
-export function attemptOnWhole(change: RegisterChange, assumed: Assumed): Attempt {
+function attemptOnWhole(change: RegisterChange, assumed: Assumed): Attempt {
   const { data, result } = change(assumed.whole, 0)
   const uses = wholeUses(assumed)
-  return { uses, entries: changedEntries(uses, assumed.whole, data), result, data }
+  return { uses, entries: changedEntries(uses, assumed.whole, data), result: checkValue(result ?? null), data }
 }
 
 function changedEntries(uses: readonly FieldUse[], before: RegisterValue, after: RegisterValue): Entries {
-  const entries = uses.flatMap(({ name, layout }): (readonly [string, Entries[string] | undefined])[] => {
-    const datum = datumIn(after, name)
-    if (datum === datumIn(before, name)) return []
-    if (layout !== 0 && datum instanceof RowLog) return [[name, new LogTail(0, [datum.last.bytes])]]
-    return [name, layoutEntry(name)].map(entry => [entry, datumIn(after, entry)])
-  })
-  const written = entries.filter(([, entry]) => entry !== undefined)
-  return recordOf(
-    written.map(([name]) => name),
-    written.map(([, entry]) => entry),
-  ) as Entries
+  const entries: Record<string, Entries[string]> = {}
+  for (const { name, layout } of uses) {
+    const [datum, recorded] = [datumIn(after, name), datumIn(after, layoutEntry(name))]
+    if (datum === undefined || datum === datumIn(before, name)) continue
+    const isPatch = layout !== 0 && datum instanceof RowLog
+    entries[name] = isPatch ? new LogTail(0, [datum.last.bytes]) : datum
+    if (!isPatch && recorded !== undefined) entries[layoutEntry(name)] = recorded
+  }
+  return entries
 }

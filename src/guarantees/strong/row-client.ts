@@ -7,16 +7,18 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { orderedMap } from '../../core/collections/ordered-map'
 import { cancelTimer, reply, send, setTimer, votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
+import type { TypedField } from '../membership/field-types'
 import { admissionProblem, newAttempt } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, recordAnswer, recordAsk } from '../membership/round-trips'
 import { versionsKnownTo } from './field-data'
 import type { RowsAnswer, RowsAsk, StrongMessage, StrongRequest } from './messages'
 import { requestStrong } from './proposer'
-import { bytesOfAll, checkData, datumIn, entriesOf, type RegisterValue } from './register-value'
-import { type Assumed, attemptOnRows, attemptOnWhole, wholeUses } from './row-attempt'
+import { bytesOfAll, datumIn, type RegisterValue } from './register-value'
+import { nextAttempt } from './row-attempt'
 import { answeredFields, noCopy, replacing, shortCopy } from './row-copy'
 import type { RowCall, RowCopy, RowsOperation } from './row-state'
 import { isEarlierRelease } from './short-votes'
@@ -24,17 +26,16 @@ import { type StrongContext, type StrongSettings, setRows } from './state'
 
 /** A register forgets its oldest writers, so a retry needs a recent place to be sure that the operation was not applied. */
 const placeMs = 10_000
-/** A recipe that finds one more key with each answer gets the whole map after this many, or sooner on a slow link. */
-const fetchesMax = 16
-const slowFetches = { count: 3, ms: 3000 }
 /** The operation ends after this many conflicts, unless its caller has a deadline. Turns do not hold back the members' own changes. */
 const answersMax = 100
 /** A connected member says twice a second that it is busy. */
 const busyMs = 1000
 const recentBytesMax = 16 * 1024
 
+const nothing: RegisterValue = {}
+
 const callsOf = ({ strong }: StrongContext): readonly RowCall[] => strong.rows.calls
-const copyOf = ({ strong }: StrongContext, key: string): RowCopy => strong.rows.copies.get(key) ?? noCopy
+const copyOf = ({ strong }: StrongContext, key: string): RowCopy => strong.rows.copies.get(key) ?? noCopy()
 const timerOf = ({ attempt }: RowCall) => ['strong', 'call', attempt] as const
 
 function setCopy(context: StrongContext, key: string, parts: Partial<RowCopy>): void {
@@ -76,18 +77,24 @@ export function requestsRows(
   const nowMs = context.moment.monotonicMs
   const open = isRetry && request.kind === 'update' ? 1 : 0
   const call: RowCall = {
-    ...{ id, request: request as RowsOperation, attempt: newAttempt(context, runs), startMs: nowMs, ask: undefined },
-    ...{
-      whole: {},
-      partial: undefined,
-      made: {},
-      scope: 'rows',
-      answers: 0,
-      fetches: 0,
-      open,
-      since: open > 0 ? 0 : undefined,
-    },
-    ...{ to: undefined, refusedBy: [], reason: undefined, heardMs: nowMs, misses: 0 },
+    id,
+    request: request as RowsOperation,
+    attempt: newAttempt(context, runs),
+    startMs: nowMs,
+    ask: undefined,
+    whole: nothing,
+    partial: undefined,
+    made: nothing,
+    scope: request.kind === 'read' ? 'plain' : 'rows',
+    answers: 0,
+    fetches: 0,
+    open,
+    since: open > 0 ? 0 : undefined,
+    to: undefined,
+    refusedBy: [],
+    reason: undefined,
+    heardMs: nowMs,
+    misses: 0,
   }
   const problem = admissionProblem(context, calls.length, settings.operationsMax)
   if (problem !== undefined) {
@@ -107,60 +114,27 @@ function begin(context: StrongContext, settings: StrongSettings, call: RowCall):
   const { key, rows } = call.request
   const { whole, recent, place, heardMs } = copyOf(context, key)
   const nowMs = context.moment.monotonicMs
-  const isWanted = (name: string): boolean => rows.fields.some(field => field.name === name)
-  const [copy, known, partial] = [whole, rows.known ?? {}, recent].map(data =>
-    entriesOf(data, isWanted),
-  ) as RegisterValue[]
-  const has = (data: RegisterValue | undefined): data is RegisterValue => Object.keys(data ?? {}).length > 0
-  const since = call.since ?? (nowMs - heardMs < placeMs ? place : undefined)
-  const assumed = { whole: has(copy) ? copy : (known ?? {}), partial: !has(copy) && has(partial) ? partial : undefined }
-  askNext(context, settings, { ...call, ...assumed, since, startMs: nowMs, heardMs: nowMs })
+  const hasCopy = rows.fields.some(({ name }) => datumIn(whole, name) !== undefined)
+  askNext(context, settings, {
+    ...call,
+    whole: hasCopy ? whole : (rows.known ?? nothing),
+    partial: hasCopy ? undefined : recent.get((rows.fields[0] as TypedField).name),
+    since: call.since ?? (nowMs - heardMs < placeMs ? place : undefined),
+    startMs: nowMs,
+    heardMs: nowMs,
+  })
 }
 
 /** Runs the recipe on what the call has now, and sends the result. */
 function askNext(context: StrongContext, settings: StrongSettings, call: RowCall): void {
-  const { id: operation, attempt, request, whole, partial, since, answers } = call
-  const { key, rows } = request
-  const nowMs = context.moment.monotonicMs
+  const { id: operation, attempt, request, since, to } = call
+  const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), context.moment.monotonicMs)
+  const turnMs = call.answers === 0 ? 0 : answerWaitMs(context, to === undefined ? [] : [to])
+  const write = run && since !== undefined ? { entries: run.entries, result: run.result, since, turnMs } : undefined
   const name = { operation, attempt, call: (call.ask?.name.call ?? 0) + 1 }
-  const assumed: Assumed = {
-    fields: rows.fields,
-    whole,
-    partial,
-    scope: call.scope,
-    salt: attempt,
-    versions: versionsKnownTo(context),
-  }
-  const onRows = request.kind === 'update' && call.scope === 'rows' ? attemptOnRows(request.change, assumed) : undefined
-  const fetched = new Set(call.ask?.uses[0]?.keys)
-  const fetches = call.fetches + (answers > 0 && onRows?.uses[0]?.keys?.some(each => !fetched.has(each)) ? 1 : 0)
-  const isSlow = fetches >= fetchesMax || (fetches >= slowFetches.count && nowMs - call.startMs >= slowFetches.ms)
-  const scope =
-    request.kind === 'read' ? 'plain' : call.scope === 'rows' && (onRows === undefined || isSlow) ? 'whole' : call.scope
-  // A run on whole fields that were never fetched would only waste a write.
-  const isFetched =
-    answers > 0 ? partial === undefined : rows.fields.every(field => datumIn(whole, field.name) !== undefined)
-  const run =
-    scope === 'rows'
-      ? onRows
-      : request.kind === 'update' && isFetched
-        ? attemptOnWhole(request.change, { ...assumed, scope })
-        : undefined
-  const turnMs = answers === 0 ? 0 : answerWaitMs(context, call.to === undefined ? [] : [call.to])
-  const write =
-    run && since !== undefined
-      ? { entries: run.entries, result: checkData({ result: run.result ?? null }).result, since, turnMs }
-      : undefined
-  const ask: RowsAsk = {
-    to: 'strong',
-    kind: 'rows ask',
-    key,
-    name,
-    uses: run?.uses ?? wholeUses({ ...assumed, scope }),
-    write,
-  }
-  const next = { ...call, ask, scope, fetches, made: run?.data ?? {}, refusedBy: [], misses: 0 } as const
-  sendAsk(context, settings, update(context, next, {}), call.to)
+  const ask: RowsAsk = { to: 'strong', kind: 'rows ask', key: request.key, name, uses, write }
+  const next = update(context, call, { ask, scope, fetches, made: run?.data ?? nothing, refusedBy: [], misses: 0 })
+  sendAsk(context, settings, next, to)
 }
 
 /** Returns the members that can be asked now. All clients prefer the same one, so that members do not compete. */
@@ -313,9 +287,7 @@ function receiveAnswer(
   const by = { got: 1, by: [from], refused: [] }
   setCopy(context, key, { place, heardMs: call.heardMs })
   if (verdict.is === 'done') {
-    const isSmall = bytesOfAll(call.made) <= recentBytesMax
-    if (call.scope === 'rows')
-      setCopy(context, key, { recent: replacing(copyOf(context, key).recent, fields, isSmall ? call.made : {}) })
+    if (call.scope === 'rows') keepRecent(context, call)
     finish(context, settings, call, ok({ kind: 'updated', result: verdict.result, version }, by))
     return
   }
@@ -343,10 +315,20 @@ function receiveAnswer(
   else
     askNext(context, settings, {
       ...call,
-      ...{ whole, partial: isPartial ? data : undefined, answers: call.answers + 1, to: from },
+      whole,
+      partial: isPartial ? data : undefined,
+      answers: call.answers + 1,
+      to: from,
       scope: verdict.canPatch ? call.scope : 'plain',
       since: call.open === 0 ? place : call.since,
     })
+}
+
+function keepRecent(context: StrongContext, { request: { key, rows }, made }: RowCall): void {
+  const { name } = rows.fields[0] as TypedField
+  const { recent } = copyOf(context, key)
+  const isUseful = datumIn(made, name) !== undefined && bytesOfAll(made) <= recentBytesMax
+  setCopy(context, key, { recent: isUseful ? recent.with(name, made) : recent.without(name) })
 }
 
 /** A large map may arrive after its read has timed out. It is kept, so that the next read is short. */
@@ -406,5 +388,5 @@ export function findMembers(context: StrongContext, peer?: string): void {
 
 /** Forgets all data, because this client may no longer read some of it. */
 export function dropCopies(context: StrongContext): void {
-  for (const key of context.strong.rows.copies.keys()) setCopy(context, key, { whole: {}, recent: {} })
+  for (const key of context.strong.rows.copies.keys()) setCopy(context, key, { whole: nothing, recent: orderedMap() })
 }

@@ -3,6 +3,7 @@
  */
 
 import { DecodeError } from '../../core/codec/decode-error'
+import { orderedMap } from '../../core/collections/ordered-map'
 import type { TypedField } from '../membership/field-types'
 import { shareRows } from '../rows/patch'
 import { LogTail, logOf } from '../rows/row-log'
@@ -20,7 +21,7 @@ import {
 import type { RowCopy } from './row-state'
 import { completed, type Entries } from './state-diff'
 
-export const noCopy: RowCopy = { whole: {}, recent: {}, place: 0, heardMs: Number.NEGATIVE_INFINITY }
+export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, heardMs: Number.NEGATIVE_INFINITY })
 
 /** Returns the data with other entries for some fields. */
 export function replacing(data: RegisterValue, fields: readonly TypedField[], entries: RegisterValue): RegisterValue {

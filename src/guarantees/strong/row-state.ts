@@ -3,6 +3,7 @@
  */
 
 import type { OperationId } from '../../core/base/operation-id'
+import type { OrderedMap } from '../../core/collections/ordered-map'
 import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 
@@ -64,8 +65,8 @@ export interface RowCall {
 export interface RowCopy {
   /** The fields that were read whole. */
   readonly whole: RegisterValue
-  /** The rows that the last changes have used. The next one is likely to use them again. */
-  readonly recent: RegisterValue
+  /** For each field, the rows that the last changes have used. The next one is likely to use them again. */
+  readonly recent: OrderedMap<RegisterValue>
   /** The register's place in the last answer, and when that came. */
   readonly place: number
   readonly heardMs: number
