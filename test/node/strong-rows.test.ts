@@ -2,7 +2,7 @@
 
 import { DecodeError, decode, type Edit, lwwMap, operationId, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { extended, logOf, ownTail, type RowLog, tailSince } from '../../src/guarantees/rows/row-log'
+import { appended, extended, logOf, ownTail, type RowLog, tailSince } from '../../src/guarantees/rows/row-log'
 import { valueIn, withChange } from '../../src/guarantees/strong/field-data'
 import type { RowsAsk, StrongMessage } from '../../src/guarantees/strong/messages'
 import type { RegisterValue } from '../../src/guarantees/strong/register-value'
@@ -197,6 +197,19 @@ describe('a member', () => {
     expect(ask({ ...forged, uses: [] })[0]).toMatchObject({ kind: 'denied' })
     const whole = { ...forged.write!, entries: { seats: sell({}, 'A1', 'eve').seats! } }
     expect(ask({ ...forged, write: whole })[0]).toMatchObject({ kind: 'denied' })
+    expect(seats()).toEqual({ A1: 'ann' })
+  })
+
+  test('rejects a whole map that cannot be decoded', () => {
+    const { ask, seats } = member()
+    const broken = appended(sell({}, 'A1', 'eve').seats as RowLog, [Uint8Array.of(1, 2, 3)])
+    const { write, ...rest } = sale('eve', 'A1')
+    const uses = [{ name: 'seats', keys: undefined, digest: 0, layout: 0 }]
+    const entries = { ...sell({}, 'A1', 'eve'), seats: broken }
+    expect(ask({ ...rest, uses, write: { ...write!, entries } })[0]).toMatchObject({
+      reason: expect.stringContaining('decoded'),
+    })
+    ask(sale('ann', 'A1'))
     expect(seats()).toEqual({ A1: 'ann' })
   })
 

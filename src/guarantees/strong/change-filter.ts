@@ -9,8 +9,10 @@ import { valuesEqual } from '../../core/codec/value'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
 import { membersKey } from '../../node/members'
 import type { CasState } from '../../quorum/cas-state'
+import type { TypedField } from '../membership/field-types'
 import { rejectedBy } from '../membership/operations'
-import { conflictIn, versionsKnownTo } from './field-data'
+import { hasRows } from '../rows/used-keys'
+import { conflictIn, isReadable, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
 import type { RegisterValue } from './register-value'
 import { datumIn, fieldsOfEntries, memoryOf } from './register-value'
@@ -86,6 +88,13 @@ export function retypingChange(
   const changed = fields.filter(field => field.key === key && data.includes(field.name))
   const versions = versionsKnownTo(context)
   const conflict = conflictIn(changed, asked.value, versions)
+  const breaks = (field: TypedField): boolean =>
+    hasRows(field.type) &&
+    !isReadable(field, asked.value ?? {}, versions) &&
+    isReadable(field, found.value ?? {}, versions)
+  // No client could use that map again.
+  if (conflict === undefined && changed.some(breaks))
+    return { data, reason: rejectedBy(context.self, data, 'Its data cannot be decoded.') }
   // If the data did not fit before either, it is this member that has the wrong type.
   if (conflict === undefined || conflictIn(changed, found.value, versions) !== undefined) return undefined
   return {

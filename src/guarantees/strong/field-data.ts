@@ -170,6 +170,17 @@ export function conflictIn(
   return undefined
 }
 
+/** Returns true if a field's data can be decoded as its type. A log is decoded only once. */
+export function isReadable(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): boolean {
+  try {
+    decoded(field, data, versions)
+    return true
+  } catch (error) {
+    if (isTypeConflict(error) || error instanceof DecodeError) return false
+    throw error
+  }
+}
+
 /** Returns the data with another datum for a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
 export function withDatum({ name, type }: TypedField, data: RegisterValue, datum: StrongDatum): RegisterValue {
   if (datumIn(data, name) === datum) return data
@@ -304,7 +315,9 @@ export function withShortLogs(
   let next = data
   for (const [name, log] of Object.entries(data)) {
     if (!(log instanceof RowLog && isOvergrown(log))) continue
-    const field = fields.find(each => each.name === name && hasOwnLayout(each, data))
+    const field = fields.find(
+      each => each.name === name && hasOwnLayout(each, data) && isReadable(each, data, versions),
+    )
     if (field !== undefined) next = { ...next, [name]: compacted(rowTypeOf(field, data, versions), log) }
     else if (isOvergrown(log, 2)) return undefined
   }

@@ -16,7 +16,7 @@ import { decodePatch, fits, someRows } from '../rows/patch'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
 import { type Decider, filteredChange, retypingChange } from './change-filter'
-import { conflictIn, decoded, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
+import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
 import type { FieldUse, RowsAnswer, RowsWrite } from './messages'
 import {
   checkSize,
@@ -137,7 +137,7 @@ function sharedField(
 ): TypedField | undefined {
   const field = settings.fields.find(each => each.key === key && each.name === name)
   const isShared = field !== undefined && hasRows(field.type) && layout === layoutHash(field.type)
-  return isShared && conflictIn([field], data, versionsKnownTo(context)) === undefined ? field : undefined
+  return isShared && isReadable(field, data, versionsKnownTo(context)) ? field : undefined
 }
 
 function isCurrent(served: Served, use: FieldUse, data: RegisterValue, salt: number): boolean {

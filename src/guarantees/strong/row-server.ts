@@ -49,6 +49,9 @@ export function receiveRowsAsk(context: StrongContext, settings: StrongSettings,
   const { waiting, batch } = queueOf(context, key)
   const isServed = settings.keys.includes(key) && votersOf(context.members).includes(context.self)
   if (!isServed || context.isRemoved || uses.some(use => use.name !== fieldOfEntry(use.name))) {
+    // The client may have an earlier list of members.
+    if (!votersOf(context.members).includes(context.self))
+      send(context, from, { to: 'members', members: context.members })
     send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
     return
   }
@@ -174,6 +177,8 @@ function lookLater(context: StrongContext, key: string): void {
 /** Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a majority. */
 export function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
   setQueue(context, key, { isTimed: false })
+  // Its clients ask another member.
+  if (context.isRemoved) return
   startBatch(context, settings, key)
   const { waiting, batch } = queueOf(context, key)
   if (batch.length > 0) lookLater(context, key)

@@ -14,7 +14,7 @@ import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/ballot'
 import { type CasState, emptyCasState } from '../../quorum/cas-state'
 import { isOfOtherEpoch } from '../membership/operations'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
-import { encodedField, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
+import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
 import type { Holdings, StrongAnswer, StrongMessage } from './messages'
 import { datumIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
 import { type StrongAcceptor, type StrongContext, type StrongSettings, setRows, type WithStrong } from './state'
@@ -99,7 +99,11 @@ function forEarlierRelease(
 ): StrongMessage | undefined {
   const { value } = stateIn(message) ?? {}
   if (value === undefined || !hasLogs(value)) return message
-  const plain = withoutLogs(fields, value, versionsKnownTo(context))
+  const versions = versionsKnownTo(context)
+  const known = fields.filter(
+    field => datumIn(value, field.name) instanceof RowLog && isReadable(field, value, versions),
+  )
+  const plain = withoutLogs(known, value, versions)
   return hasLogs(plain) ? undefined : withValue(message, plain)
 }
 
@@ -217,6 +221,7 @@ function withKnownLogs(
         ? own instanceof RowLog && own.last.id === datum.last.id
         : field !== undefined &&
           datum instanceof Uint8Array &&
+          isReadable(field, stored, versionsKnownTo(context)) &&
           sameBytes(datum, encodedField(field, stored, versionsKnownTo(context)))
     if (isSame) known = withEntry(known, name, own as RowLog, stored[layoutEntry(name)])
     else if (datum instanceof RowLog && !isTrusted) known = { ...known, [name]: withOwnIds(datum) }
