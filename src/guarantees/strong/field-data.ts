@@ -116,7 +116,8 @@ const firstRows = /* @__PURE__ */ memoByIdentity(
 )
 
 /** Rows are edited without `withInitial`, which would take a map with only some rows for an untouched one. */
-const editedType = (type: AnyCrdt): AnyCrdt => (hasRows(type) ? (type.template?.type ?? type) : type)
+const editedType = (type: AnyCrdt): AnyCrdt => (type.seeding && hasRows(type) ? unseeded(type) : type)
+const unseeded = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): AnyCrdt => ({ ...type, seeding: undefined }))
 
 /**
  * Returns the replica of a field that is not a `register`.
