@@ -16,7 +16,7 @@ import {
   weak,
 } from 'meldkit'
 import { open, type StorageSession } from 'meldkit/store'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { runtimes } from '../../src/guarantees/runtimes'
@@ -32,6 +32,11 @@ import type { Store } from '../../src/store/store'
 import { typeCode } from '../../src/store/type-code'
 import { inVirtualTime } from '../support/virtual-time'
 import { ownTime, pause, until } from './support'
+
+// Test files share their modules. A store that an earlier file has left running would load code here too.
+vi.hoisted(() => void vi.resetModules())
+// Its first load also loads `settling`.
+beforeAll(() => features.deciding.load())
 
 /** Forgets all lazy modules, as in a new worker of a page. Each load is listed, and waits for `gate`. */
 function unloaded(gate: () => unknown = () => {}): string[] {
