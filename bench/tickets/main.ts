@@ -30,10 +30,7 @@ const deadline = '60s'
 async function startServer(setup: Omit<Setup, 'room' | 'folder'>) {
   const folder = setup.postgres === undefined ? mkdtempSync(join(tmpdir(), 'meldkit-tickets-')) : undefined
   const room = randomUUID()
-  const execArgv = [
-    '--expose-gc',
-    ...(process.env.PROFILE ? ['--cpu-prof', `--cpu-prof-dir=${process.env.PROFILE}`] : []),
-  ]
+  const execArgv = ['--expose-gc']
   const child = fork(process.argv[1] as string, ['--serve', JSON.stringify({ ...setup, folder, room })], { execArgv })
   const [port] = await once(child, 'message')
   return {
@@ -215,6 +212,9 @@ async function main(): Promise<void> {
   const rates = await measured(rateJobs, count).finally(postgres.stop)
   const rowsOf = (jobs: readonly (readonly [string, unknown])[], figures: readonly (readonly number[])[]): string =>
     jobs.map(([title], at) => `| ${title} | ${figures[at]?.map(shown).join(' | ')} |`).join('\n')
+  const rateOf = (title: string): number => rates[rateJobs.findIndex(job => job[0] === title)]?.[1] ?? Number.NaN
+  const goals = (how: How): string =>
+    `${shown(rateOf(`${how}, room on LevelDB`))} and ${shown(rateOf(`${how}, room in PostgreSQL`) / rateOf(`${how}, plain PostgreSQL`))}`
   const text = `## Tickets
 
 \`npm run bench -- tickets\`. Final load average: ${loadavg()[0]?.toFixed(1)}. Figures are medians of ${count} runs.
@@ -236,6 +236,8 @@ ${buyers} buyers of different seats each make one sale after another. Plain Post
 | | first ${shown(durationMs / 2000)} s | next ${shown(durationMs / 1000)} s | server's CPU per sale, µs |
 |---|--:|--:|--:|
 ${rowsOf(rateJobs, rates)}
+
+The goals are 5,000 sales a second on LevelDB, and 0.7 of plain PostgreSQL. Changes reach ${goals('change')}. Actions reach ${goals('action')}.
 `
   console.log(text)
   if (values.write) writeSection('tickets', text, scale)
