@@ -40,6 +40,10 @@ export default {
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
+    'Usable',
+    'Types',
+    'ArgsOf',
+    'ResultOf',
     'SyncDatabase',
     'ExpoDatabase',
     'DurableStorage',
