@@ -300,7 +300,12 @@ describe('members', () => {
     net.run(10)
     for (const name of ['cy', 'dan']) net.cut.add(name)
     net.ask('ann', { kind: 'members', add: ['dan'], remove: [] }, { id: 'admin' })
-    while (net.reply('admin') === undefined || net.state('ann').strong.running.length > 0) net.run(1)
+    while (net.reply('admin') === undefined) net.run(1)
+    net.run(10_000)
+    // The attempts of ann and bob overlap, and hardly ever pause together.
+    net.cut.add('bob')
+    for (let ms = 0; ms < 60_000 && net.state('ann').strong.running.length > 0; ms++) net.run(1)
+    expect(net.state('ann').strong.running).toEqual([])
     expect(net.reply('admin')).toMatchObject({ kind: 'unknown' })
     net.cut.clear()
     // Nobody but ann has a majority, so nobody else carries anything over.

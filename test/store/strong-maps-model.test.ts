@@ -3,6 +3,7 @@
 import { lwwRegister, type OperationId, type Outcome, orMap, register, strong, struct } from 'meldkit'
 import type { Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { byDepth } from '../support/depth'
 import { inHall, type World } from './quorum-maps'
 
 // A released seat leaves no trace, so a doubled sale could not be told from its rows alone.
@@ -134,6 +135,6 @@ async function run(world: World, seed: number): Promise<void> {
   expect([live.kind, new Map(live.value)]).toEqual(['current', new Map(seats)])
 }
 
-const [from = 1, to = 9] = process.env.SEEDS?.split('-').map(Number) ?? []
+const [from = 1, to = byDepth(4, 12, 200)] = process.env.SEEDS?.split('-').map(Number) ?? []
 
 test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))('each sale counts once, with seed %i', inHall(run))
