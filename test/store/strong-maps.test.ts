@@ -78,7 +78,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
       })
       expect([bob.seats.value.kind, mine(bob.seats.value.value!), calls]).toEqual(['current', 1, 1])
       expect(traffic('ann').sent + traffic('ann').received).toBeLessThan(700)
-      expect(traffic('bob').sent + traffic('bob').received).toBeLessThan(names.length === 1 ? 400 : 700)
+      expect(traffic('bob').sent + traffic('bob').received).toBeLessThan(400)
       expect(traffic('bob').saved).toBeLessThan(300)
       for (const name of names) expect(traffic(name).saved).toBeLessThan(names.length === 1 ? 700 : 2000)
       for (const name of names) expect(traffic(name).sent).toBeLessThan(5000)

@@ -63,10 +63,10 @@ const pending: LiveValue<never> = /* @__PURE__ */ Object.freeze({ kind: 'pending
 export function withLive<V>(
   context: StoreContext,
   field: Field,
-  methods: { readonly read: Read<V> },
-  saveable?: Saveable<V>,
+  methods: object,
+  saveable: Saveable<V>,
 ): LiveHandle<V> {
-  const read: Read<V> = saveable ? options => readAndSave(context, field, saveable, options) : methods.read
+  const read: Read<V> = options => readAndSave(context, field, saveable, options)
   let follower: Follower<V> | undefined
   let shown: LiveValue<V> = pending
   let count = 0
@@ -75,7 +75,7 @@ export function withLive<V>(
   const earlier = (): LiveValue<V> => {
     const node = context.currentNode()
     if (saved?.node !== node) {
-      const found = saveable && savedValue(context, field, saveable)
+      const found = savedValue(context, field, saveable)
       saved = { node, value: found ? { kind: 'stale', value: found.value } : pending }
     }
     return saved.value

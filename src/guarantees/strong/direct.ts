@@ -11,6 +11,7 @@ import { ownId } from '../membership/operations'
 import { storeVote } from './acceptor'
 import { advance, queueOf, refuse, setQueue } from './client-queue'
 import { enqueue, pump } from './proposer'
+import { setHint } from './proxies'
 import type { RegisterValue } from './register-value'
 import { type StrongContext, strongWith, type WaitingOperation } from './state'
 
@@ -63,8 +64,7 @@ function accept(context: StrongContext, key: string, value: RegisterValue): void
   const proposer = `${context.self} ${context.life} direct`
   const promised = ballotOf(counter, proposer)
   storeVote(context, key, { promised, accepted: ballotOf(counter - 1, proposer), value: state })
-  const hint = { counter, promised: { ballot: promised, state } }
-  context.strong = strongWith(context.strong, { hints: context.strong.hints.with(key, hint) })
+  setHint(context, key, { counter, promised: { ballot: promised, state } })
   if (context.strong.queues.has(key)) moveQueue(context, key, state)
 }
 

@@ -13,6 +13,7 @@ import { majorityOf } from '../../quorum/counts'
 import { deny, ownId } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
 import { isReadOnly } from './change-filter'
+import { slowTurnMsMax } from './leader'
 import type { FieldUse, RowsAnswer, RowsAsk, StrongMessage } from './messages'
 import { enqueue } from './proposer'
 import { fieldOfEntry } from './register-value'
@@ -24,7 +25,6 @@ const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false
 
 /** A round applies at most this many writes, so that one step stays short. */
 const writesMax = 128
-const turnMsMax = 10_000
 /** How often turns are checked, and waiting clients are told that their answer will come. */
 const lookMs = 500
 
@@ -145,7 +145,7 @@ export function batchEnded(context: StrongContext, settings: StrongSettings, { r
     const { from, name, uses, write } = request
     if (deniesHidden(context, request)) continue
     const verdict = verdictOn(served, request, agreed, known)
-    const turnMs = Math.min(turnMsMax, write?.turnMs ?? 0)
+    const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
     const wantsTurn =
       verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, agreed.value)
     // A later write of this round may have made it apply.
