@@ -20,7 +20,8 @@ export function asker(worker: string, kept: string | undefined): Ask {
   }
 }
 
-async function answerOf<R>(...args: [worker: string, job: string, peer: string, argument: string]) {
+/** Runs one worker. Resolves to undefined if it fails, which is reported. */
+export async function answerOf<R>(...args: [worker: string, job: string, peer: string, ...rest: string[]]) {
   const options = { timeout: 600_000, maxBuffer: 1 << 26 }
   try {
     const { stdout } = await run(process.execPath, ['--expose-gc', '--max-old-space-size=4096', ...args], options)

@@ -1,11 +1,9 @@
-// `npm run bench`: the table of Meldkit and its peers, see README.md; `store`: the stores; `load`: servers with many clients; `rooms`: many documents; `growth`:
-// an application after many page views; `views`: lazy views; `engines`: the engines beside the clients of their systems; `all`: all of these. With names, the
-// tables of these jobs, or else the *.bench.ts files whose names contain one of them, each in a process of its own, so that no benchmark
-// runs on what another one compiled or left on the heap.
+// `npm run bench`: installs the other libraries, bundles the part that is named, and starts it. README.md lists the parts.
+// Each runs in processes of its own, so that no benchmark runs on what another one compiled or left on the heap.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { ensureInstall, root } from '../scripts/ensure-install.mjs'
 import { runTs } from '../scripts/run-ts.mjs'
 import { runAll } from './all.mjs'
@@ -19,6 +17,7 @@ const files = readdirSync(bench).filter(file => file.endsWith('.bench.ts') && na
 ensureInstall()
 if (args.includes('--check')) checkTypes()
 else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await runProcesses(names[0])
+else if (names[0] === 'summary') await runSummary()
 else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !== 'all'))
 else if (['engines', 'tickets'].includes(names[0])) process.exitCode = await runTs(`bench/${names[0]}/main.ts`, args)
 else if (files.length === 0) await runTable()
@@ -49,6 +48,17 @@ async function runProcesses(part) {
     join(folder, 'side.mjs'),
     ...(args.includes('--against') ? ['--earlier-side', await bundleEarlier(`${part}/side.ts`, folder)] : []),
   ])
+}
+
+/** The summary starts the processes of other parts. Each is bundled alone, as it is for its own part. */
+async function runSummary() {
+  if (names.length === 1 || names.includes('import')) await (await import('../scripts/build.mjs')).ensureBuilt()
+  await runBundles(['summary/main.ts'], async folder => {
+    const bundles = join(folder, 'parts')
+    for (const file of ['worker.ts', 'summary/side.ts', 'store/side.ts', 'load/side.ts', 'rooms/side.ts'])
+      await bundle([file], join(bundles, dirname(file)), join(bench, 'tsconfig.json'))
+    return [join(folder, 'main.mjs'), ...args, '--bundles', bundles]
+  })
 }
 
 /** Bundles a file with the source of the commit after `--against`, and returns the path of the bundle. */

@@ -1,6 +1,6 @@
 /** A process that measures one peer in one job, or checks its laws, and prints the result as a line of JSON. */
 import { convergence, type Verdicts } from './convergence'
-import { jobs } from './jobs'
+import { jobs, summaryJobs } from './jobs'
 import { samplesNote } from './jobs/job'
 import { peers, type Shape, shapes } from './peers'
 import type { Library } from './peers/peer'
@@ -11,8 +11,8 @@ export interface About {
   readonly laws: Verdicts
 }
 
-// For `about` the third is the shapes that are judged, with commas; for a job, its scale.
-const [jobName, peerName, argument] = process.argv.slice(2) as [string, string, string]
+// For `about` the third is the shapes that are judged, with commas; for a job, its scale. A fourth selects one column.
+const [jobName, peerName, argument, column] = process.argv.slice(2) as [string, string, string, string?]
 const peer = peers.find(({ name }) => name === peerName)
 if (peer === undefined) throw new Error(`No peer is called ${peerName}.`)
 // Libraries may print too; the marker tells the result from what they say.
@@ -28,7 +28,8 @@ function resultOf(library: Library): unknown {
     }
     return about
   }
-  const measured = jobs.find(({ name }) => name === jobName)?.run(library, { peer: peerName, scale: Number(argument) })
+  const job = [...jobs, ...summaryJobs].find(({ name }) => name === jobName)
+  const measured = job?.run(library, { peer: peerName, scale: Number(argument), ...(column && { column }) })
   const note = [measured?.note, samplesNote()].filter(Boolean).join('; ')
   return measured && { ...measured, ...(note !== '' && { note }) }
 }

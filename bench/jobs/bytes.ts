@@ -1,6 +1,6 @@
 /** The job that stores a document and loads it again. */
 import { ratio } from './goal'
-import { expectEqual, filled, type Job, scaled, timed } from './job'
+import { expectEqual, filled, type Job, needs, scaled, timed } from './job'
 
 const n = 100_000
 
@@ -28,6 +28,8 @@ export const bytes: Job = {
         stored = new Uint8Array(result)
       },
     })
+    const values = { bytes: stored.length, encode: encoding }
+    if (!needs(plan, 'decode')) return { values }
     const key = `key${size >> 1}`
     let id = 1
     const decoding = timed({
@@ -35,6 +37,6 @@ export const bytes: Job = {
       work: id => map.get(decode(stored, id), key),
       check: value => expectEqual(value, size >> 1, 'a value in the middle'),
     })
-    return { values: { bytes: stored.length, encode: encoding, decode: decoding } }
+    return { values: { ...values, decode: decoding } }
   },
 }

@@ -1,13 +1,18 @@
 /** What a job of the table is, and how it takes its times. */
 import type { Shape } from '../peers'
 import type { Entries, Library, MapShape } from '../peers/peer'
+import { stopwatch } from '../stopwatch'
 import type { Goal } from './goal'
 
 export interface Plan {
   readonly peer: string
   /** 1 for the table; smaller while one works on it. */
   readonly scale: number
+  /** The only column that is needed. A job may then skip the rest. */
+  readonly column?: string
 }
+
+export const needs = (plan: Plan, column: string): boolean => (plan.column ?? column) === column
 
 export interface Column {
   readonly id: string
@@ -82,12 +87,13 @@ function sampled<I, O>(task: Timed<I, O>, least: number): number[] {
   return times
 }
 
-function once<I, O>({ prepare, work, check }: Timed<I, O>): number {
+/** The milliseconds of one run. */
+export function once<I, O>({ prepare, work, check }: Timed<I, O>): number {
   const input = prepare()
   globalThis.gc?.()
-  const start = performance.now()
+  const elapsed = stopwatch()
   const result = work(input)
-  const time = performance.now() - start
+  const time = elapsed()
   check(result)
   return time
 }

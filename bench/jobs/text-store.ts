@@ -2,7 +2,7 @@
 import type { TextShape } from '../peers/peer'
 import type { Trace } from '../traces'
 import { atMost, only, ratio } from './goal'
-import { expectEqual, type Job, median, timed } from './job'
+import { expectEqual, type Job, median, needs, timed } from './job'
 import { affordable, alone, expectText, noteOf, paperTrace, partNote, replay, textJob } from './text'
 
 export const textOpen: Job = {
@@ -30,7 +30,8 @@ export const textOpen: Job = {
     const { stored, sizes } = saved(text, all, encode)
     const values = {
       ...sizes,
-      ...(text.decode && { read: opening(text, stored, all, 0), ms: opening(text, stored, all, 1) }),
+      ...(text.decode &&
+        needs(plan, 'ms') && { read: opening(text, stored, all, 0), ms: opening(text, stored, all, 1) }),
     }
     return { values, ...noteOf([text.note, all.note]) }
   },
@@ -85,7 +86,7 @@ export const textHeap: Job = {
     const plain = held(text, all, Number.POSITIVE_INFINITY)
     const values = { mb: plain.bytes / 2 ** 20 / (all.share ?? 1) }
     const notes = [text.note, plain.note, all.note, partNote('automerge-paper', all, whole)]
-    if (!text.persistent) return { values, ...noteOf(notes) }
+    if (!text.persistent || !needs(plan, 'kb')) return { values, ...noteOf(notes) }
     const { bytes, versions } = held(text, all, every)
     return { values: { ...values, kb: (bytes - plain.bytes) / versions / 2 ** 10 }, ...noteOf(notes) }
   },

@@ -2,7 +2,7 @@
 import type { Patch, TextShape } from '../peers/peer'
 import { part, type Sequential, sequential, type Trace, trace } from '../traces'
 import { only, ratio } from './goal'
-import { type Column, expectEqual, type Job, type Measured, type Plan, steps, timed } from './job'
+import { type Column, expectEqual, type Job, type Measured, needs, type Plan, steps, timed } from './job'
 
 /** What all jobs on texts have in common. */
 export const textJob = {
@@ -26,12 +26,16 @@ export const textEdits: Job = {
   ],
   run: ({ text }, plan) =>
     text &&
-    overTraces(plan, text, sequential, all =>
-      timed({
-        prepare: () => alone(text),
-        work: doc => replay(text, doc, all.patches),
-        check: doc => expectText(text, doc, all.end),
-      }),
+    overTraces(
+      plan,
+      text,
+      sequential.filter(name => needs(plan, name)),
+      all =>
+        timed({
+          prepare: () => alone(text),
+          work: doc => replay(text, doc, all.patches),
+          check: doc => expectText(text, doc, all.end),
+        }),
     ),
 }
 
@@ -108,14 +112,16 @@ export const textReceive: Job = {
       work: doc => updates.reduce(apply, doc),
       check: doc => expectText(text, doc, some.end),
     })
-    const big = timed({
-      prepare: () => text.create(2),
-      work: doc => applySince(doc, update),
-      check: doc => expectText(text, doc, all.end),
-    })
+    const big =
+      needs(plan, 'big') &&
+      timed({
+        prepare: () => text.create(2),
+        work: doc => applySince(doc, update),
+        check: doc => expectText(text, doc, all.end),
+      })
     const notes = [note && `one by one: ${note}`, all.note]
     return {
-      values: { single: (single * all.patches.length) / some.patches.length, big },
+      values: { single: (single * all.patches.length) / some.patches.length, ...(big && { big }) },
       ...noteOf(notes),
     }
   },

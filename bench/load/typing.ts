@@ -1,4 +1,4 @@
-/** The job on one document with many clients. */
+/** The jobs on one document with many clients. */
 import { pause } from '../store/clock'
 import type { Figures, Run } from '../store/jobs'
 import { latencies, quantiles } from '../store/latency'
@@ -25,7 +25,9 @@ export const typing =
       await expectAll([few, many], { letters: 1, rows: 0 })
       await pause(restMs)
       const all = { server, few, many, count }
+      await warmUp(all, typers.slice(0, 1))
       const one = await whileTyping(all, typers.slice(0, 1), Math.max(0.5, 3 * run.scale))
+      await warmUp(all, typers)
       const ten = await whileTyping(all, typers, Math.max(0.5, 1.5 * run.scale))
       // A plain broadcast has no order that all agree on.
       if (run.peer !== 'broadcast') await expectSame([few, many])
@@ -36,6 +38,23 @@ export const typing =
         tenP99: ten.p99,
         tenCpu: ten.cpu,
       }
+    })
+
+/** One client types from the first keystroke of the document on, without a warm-up. The observers connect first. */
+export const oneTypist =
+  (clients: number) =>
+  (run: Run): Promise<Figures> =>
+    withRoles(run, ['server', 'clients', 'clients'], async (server, few, many) => {
+      const count = Math.max(2 * observers, Math.round(clients * run.scale))
+      const content = { letters: 0, rows: 1 }
+      const url = `ws://127.0.0.1:${await server.call('serve', names, content)}`
+      await few.call('connect', { url, names, first: 0, count: observers })
+      await many.call('connect', { url, names, first: observers, count: count - observers })
+      await expectAll([few, many], content)
+      await pause(restMs)
+      const figures = await whileTyping({ server, few, many, count }, [0], Math.max(0.5, 6 * run.scale))
+      await expectSame([few, many])
+      return figures
     })
 
 /** Connects both groups in turns, so that those observed are among the first, the last and all between. */
@@ -55,10 +74,13 @@ interface All {
   readonly count: number
 }
 
-/** What it takes until all have what these type, after a second of typing that warms up. */
+async function warmUp({ few, many }: All, typers: readonly number[]): Promise<void> {
+  const due = await few.call('type', typers, rate, 1)
+  await expectAll([few, many], { letters: due.at(-1)?.count as number, rows: 0 })
+}
+
+/** What it takes until all have what these type. */
 async function whileTyping({ server, few, many, count }: All, typers: readonly number[], seconds: number) {
-  const before = await few.call('type', typers, rate, 1)
-  await expectAll([few, many], { letters: before.at(-1)?.count as number, rows: 0 })
   await few.call('watch', watchers)
   let due: Awaited<ReturnType<typeof few.call<'type'>>> = []
   const used = await during(server, async () => {

@@ -1,6 +1,7 @@
-/** No CRDT: a JavaScript Map through the drafts of immer, without freezing, which is the fastest that immer offers here. */
+/** No CRDT: a JavaScript Map or an array through the drafts of immer, without freezing, which is the fastest that immer offers here. */
 import { enableMapSet, Immer } from 'immer'
-import type { MapShape } from './peer'
+import { list as frozenList, type Items } from './immer'
+import type { ListShape, MapShape } from './peer'
 
 type Rows = ReadonlyMap<string, number>
 
@@ -21,4 +22,13 @@ export const map: MapShape<Rows> = {
   get: (rows, key) => rows.get(key),
   snapshot: rows => rows,
   read: (snapshot, key) => (snapshot as Rows).get(key),
+}
+
+export const list: ListShape<Items> = {
+  ...frozenList,
+  draft: (items, index, n) =>
+    immer.produce(items, next => {
+      const item = next[index]
+      if (item !== undefined) item.n = n
+    }),
 }

@@ -88,14 +88,15 @@ export const peers: readonly Peer[] = [
     title: 'Immer (object)',
     kind: 'scale',
     package: 'immer',
-    jobs: ['snapshots', 'immer', 'list-snapshots'],
+    jobs: ['snapshots', 'immer', 'list-snapshots', 'list-drafts'],
     load: () => import('./immer'),
   },
   {
     name: 'immer-map',
     title: 'Immer (unfrozen Map)',
+    titles: { list: 'Immer (unfrozen)' },
     kind: 'scale',
-    jobs: ['snapshots', 'immer'],
+    jobs: ['snapshots', 'immer', 'list-drafts'],
     load: () => import('./immer-map'),
   },
   {
@@ -103,7 +104,7 @@ export const peers: readonly Peer[] = [
     title: 'mutative (object)',
     kind: 'scale',
     package: 'mutative',
-    jobs: ['snapshots', 'immer', 'list-snapshots'],
+    jobs: ['snapshots', 'immer', 'list-snapshots', 'list-drafts'],
     load: () => import('./mutative'),
   },
   {

@@ -10,6 +10,7 @@ import {
   decodeNext,
   deltaStream,
   diff,
+  draft,
   emptyDelta,
   encode,
   encodeNext,
@@ -48,7 +49,7 @@ function changed(doc: Doc, [now, delta]: readonly [Replica<Text>, Delta<Text>]):
   return { id: doc.id, now, delta, connections: doc.connections }
 }
 
-function replace(edit: TextEdit, index: number, count: number, inserted: string): void {
+export function replace(edit: TextEdit, index: number, count: number, inserted: string): void {
   if (count === 0) edit.insert(index, inserted)
   else if (inserted === '') edit.delete(index, count)
   else edit.replace(index, count, inserted)
@@ -115,6 +116,11 @@ export const list: ListShape<VerbDoc<typeof Rows>> = {
       }
     }),
   set: ([now], index, n) => change(Rows, now, rows => rows.at(index).n.set(n)),
+  draft: ([now], index, n) =>
+    draft(Rows, now, rows => {
+      const row = rows[index]
+      if (row !== undefined) row.n = n
+    }),
   snapshot: ([now]) => view(Rows, now),
   read: (snapshot, index) => (snapshot as readonly { n: number }[])[index]?.n,
 }

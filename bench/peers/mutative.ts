@@ -25,13 +25,16 @@ export const map: MapShape<Rows> = {
 
 type Items = readonly { name: string; n: number }[]
 
+const setItem = (items: Items, index: number, n: number): Items =>
+  draft(items, next => {
+    const item = next[index]
+    if (item !== undefined) item.n = n
+  })
+
 export const list: ListShape<Items> = {
   filled: count => Array.from({ length: count }, (_, i) => ({ name: `item${i}`, n: i })),
-  set: (items, index, n) =>
-    draft(items, next => {
-      const item = next[index]
-      if (item !== undefined) item.n = n
-    }),
+  set: setItem,
+  draft: setItem,
   snapshot: items => items,
   read: (snapshot, index) => (snapshot as Items)[index]?.n,
 }

@@ -98,6 +98,8 @@ export interface ListShape<Doc> {
   filled(count: number): Doc
   /** One transaction that writes `n` of one object. */
   set(doc: Doc, index: number, n: number): Doc
+  /** The same by assignment to a draft of the plain value. */
+  draft?(doc: Doc, index: number, n: number): Doc
   /** A value of the whole list that stays as it is while the document goes on. */
   snapshot(doc: Doc): unknown
   /** `n` of one object. */

@@ -1,0 +1,60 @@
+/** The jobs on many documents with one client each. */
+import { during, restMs } from '../load/processes'
+import { type Child, startChild, withStarted } from '../store/children'
+import { pause } from '../store/clock'
+import { median } from '../store/figures'
+import type { Figures, Run } from '../store/jobs'
+import type { clientActions, serverActions } from './actions'
+
+interface Rooms {
+  readonly server: Child<ReturnType<typeof serverActions>>
+  readonly clients: Child<ReturnType<typeof clientActions>>
+  readonly url: string
+  readonly count: number
+  /** The growth of the server's heap, in KB per document. */
+  readonly heap: () => Promise<number>
+}
+
+/** Opens all documents in new processes, and adds the figures of `more`. */
+export const opening =
+  (documents: number, more: (rooms: Rooms, run: Run) => Promise<Figures> = async () => ({})) =>
+  (run: Run): Promise<Figures> =>
+    withStarted(
+      ['server', 'clients'].map(role =>
+        startChild(run.file, [run.peer, role], ['--expose-gc', '--max-old-space-size=6000']),
+      ),
+      async (...children) => {
+        const [server, clients] = children as unknown as [Rooms['server'], Rooms['clients']]
+        const count = Math.ceil(documents * run.scale)
+        const url = `ws://127.0.0.1:${await server.call('serve')}`
+        const empty = await server.call('heapBytes')
+        const heap = async () => ((await server.call('heapBytes')) - empty) / count / 1024
+        const cold = await clients.call('open', url, count)
+        await pause(2 * restMs)
+        return { cold, open: await heap(), ...(await more({ server, clients, url, count, heap }, run)) }
+      },
+    )
+
+export async function idleAndReopen({ server, clients, url, count, heap }: Rooms, { scale }: Run): Promise<Figures> {
+  const unload = async () => {
+    await clients.call('close')
+    if ((await server.call('untilUnloaded')) !== count) throw new Error('Not all documents were saved.')
+  }
+  await pause(restMs)
+  const idle = await during(server, () => pause(30_000 * scale))
+  await unload()
+  await pause(2 * restMs)
+  const closed = await heap()
+  const reopened: number[] = []
+  for (let i = 0; i < 31; i++) {
+    reopened.push(await clients.call('open', url, 1))
+    await unload()
+  }
+  return {
+    warm: await clients.call('open', url, count),
+    closed,
+    cpu: (idle.cpuMs / idle.ms) * 100,
+    bytes: (idle.bytes / idle.ms / count) * 1000,
+    reopen: median(reopened),
+  }
+}

@@ -1,0 +1,15 @@
+/** The clock of jobs that run in one process. `--cpu` selects CPU time, which a busy machine distorts less. */
+
+export const isCpuTime = (): boolean => process.env.MELDKIT_BENCH_CLOCK === 'cpu'
+
+/** Starts a measurement. The returned function gives the milliseconds since then. */
+export function stopwatch(): () => number {
+  const read = isCpuTime() ? cpuMs : () => performance.now()
+  const startMs = read()
+  return () => read() - startMs
+}
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
