@@ -6,8 +6,9 @@
  * marks depend only on the dots seen. Different hashes for one change mean a fork: an id was used twice, or an old version was
  * edited again. A fork that no mark covers is found only by comparing the histories change by change.
  */
+
 import { InvariantError } from '../core/base/error'
-import type { CausalContext, Runs } from '../core/clock/causal-context'
+import { type CausalContext, type Runs, runReaching } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import {
   eachReplica,
@@ -18,6 +19,7 @@ import {
   type ReplicaMap,
   setOf,
 } from '../core/clock/replica-map'
+import { countLeading } from '../core/collections/search'
 
 /** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
 export interface Mark {
@@ -80,10 +82,16 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   return joinReplicaMaps(a, b, (ours, theirs, id) => {
     const grown = follow(id, ours, theirs, seen)
     if (grown !== undefined) return grown
-    const isKnown = (mark: Mark): boolean =>
-      ours.some(known => known.counter === mark.counter && known.hash === mark.hash)
-    const kept = retain(id, theirs.every(isKnown) ? ours : unite(ours, theirs), getOf(seen, id) ?? [])
-    return kept.length === ours.length && kept.every((mark, i) => mark === ours[i]) ? ours : kept
+    // Deltas that arrive out of order leave many runs. Only the marks of the runs that `theirs` reaches can change.
+    const all = getOf(seen, id) ?? []
+    const [first, last] = [theirs[0]?.counter ?? 0, theirs.at(-1)?.counter ?? 0]
+    const runs = all.slice(runReaching(all, first), runReaching(all, last) + 2)
+    const start = countLeading(ours, mark => mark.counter < Math.min(first, (runs[0] ?? 0) - 1))
+    const end = countLeading(ours, mark => mark.counter <= Math.max(last, runs.at(-1) ?? 0))
+    const near = ours.slice(start, end)
+    const kept = retain(id, unite(near, theirs), runs)
+    const isSame = kept.length === near.length && kept.every((mark, i) => mark === near[i])
+    return isSame ? ours : ours.slice(0, start).concat(kept, ours.slice(end))
   })
 }
 

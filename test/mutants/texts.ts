@@ -14,6 +14,7 @@ import {
 } from 'meldkit'
 import { dropElements } from '../../src/types/sequences/drop'
 import { deleteAt, edit, finish } from '../../src/types/sequences/editor'
+import { piecesOf } from '../../src/types/sequences/pending'
 import { makeSpan, partOf, type Span } from '../../src/types/sequences/span'
 import { eachSpan, treeOf } from '../../src/types/sequences/span-tree'
 import {
@@ -176,9 +177,9 @@ export const textMutants: readonly Mutant[] = [
     'A deletion that arrives before what it deletes is not remembered, so that shows on this replica alone.',
     'complete deltas',
     joinThen(joined => {
-      const { owner, pieces, gone, dropped, patches } = joined.pending
+      const { byParent, pieces, gone, dropped, patches } = joined.pending
       if (gone === null || gone.ids.length === 0) return joined
-      const pending = makePending<string>(owner, pieces, nothing, nothing, dropped, patches)
+      const pending = makePending<string>(byParent, pieces, nothing, nothing, dropped, patches)
       return makeState(joined.root, joined.writerLogs, pending, joined.floor)
     }),
   ),
@@ -193,7 +194,7 @@ export const textMutants: readonly Mutant[] = [
     'What arrives too early is shown at the end at once, and stays there when its parent comes.',
     'commutative',
     joinThen((joined, _a, _b, type) => {
-      const { pieces } = joined.pending
+      const pieces = piecesOf(joined.pending)
       if (spansOf(joined).length === 0 || pieces.length === 0) return joined
       return pieces.reduce<TextState>(
         (state, piece) =>
@@ -212,9 +213,9 @@ export const textMutants: readonly Mutant[] = [
         const typed = mapReplicas(writerLogs, writerLog =>
           writerLog.runs.length === 0 ? undefined : { ...noWriterLog(), runs: writerLog.runs },
         )
-        const { owner, pieces, dropped, patches } = pending
+        const { byParent, pieces, dropped, patches } = pending
         const gone = pending.gone === null ? null : nothing
-        return makeState(root, typed, makePending<string>(owner, pieces, gone, nothing, dropped, patches), floor)
+        return makeState(root, typed, makePending<string>(byParent, pieces, gone, nothing, dropped, patches), floor)
       },
     })),
   ),

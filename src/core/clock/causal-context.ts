@@ -208,6 +208,20 @@ export function uniteRuns(a: Runs, b: Runs): Runs {
     grown[last] = b[1] as number
     return grown
   }
+  return nearEnds(a, b, uniteAllRuns)
+}
+
+/** Combines `b` with only those runs of `a` that are near it. Deltas that arrive out of order leave many runs. */
+function nearEnds(a: Runs, b: Runs, combine: (a: Runs, b: Runs) => Runs): Runs {
+  if (a.length <= b.length + 8) return combine(a, b)
+  const start = runReaching(a, (b[0] ?? 0) - 1)
+  const end = runReaching(a, (b.at(-1) ?? 0) + 1) + 2
+  const near = a.slice(start, end)
+  const next = combine(near, b)
+  return next === near ? a : near.length === a.length ? next : a.slice(0, start).concat(next, a.slice(end))
+}
+
+function uniteAllRuns(a: Runs, b: Runs): Runs {
   const out: number[] = []
   let i = 0
   let j = 0
@@ -233,8 +247,9 @@ export function hasRange(runs: Runs, from: number, to: number): boolean {
   return at < runs.length && from >= (runs[at] as number)
 }
 
-/** Returns true if two sets share no counter. O(log runs of `b`) for each run of `a`. */
+/** Returns true if two sets share no counter. O(log runs) for each run of the shorter one. */
 function disjointRuns(a: Runs, b: Runs): boolean {
+  if (a.length > b.length) return disjointRuns(b, a)
   for (let i = 0; i < a.length; i += 2) {
     const j = runReaching(b, a[i] as number)
     if (j < b.length && (b[j] as number) <= (a[i + 1] as number)) return false
@@ -244,8 +259,12 @@ function disjointRuns(a: Runs, b: Runs): boolean {
 
 /** The counters of `a` that are not in `b`; `a` itself when they share none. */
 export function subtractRuns(a: Runs, b: Runs): Runs {
+  return nearEnds(a, b, subtractAllRuns)
+}
+
+function subtractAllRuns(a: Runs, b: Runs): Runs {
   const out: number[] = []
-  let j = 0
+  let j = runReaching(b, a[0] ?? 0)
   let touched = false
   for (let i = 0; i < a.length; i += 2) {
     let from = a[i] as number

@@ -22,7 +22,7 @@ import { deletionsWithin } from './delete-log'
 import { dropElements } from './drop'
 import { edit, finish, runsOf } from './editor'
 import { raiseFloor } from './join'
-import { eachRange } from './pending'
+import { eachRange, piecesOf } from './pending'
 import { eachStanding, reviveAboveFloor } from './revive'
 import type { Run } from './run'
 import { findRun } from './run-index'
@@ -117,7 +117,10 @@ function droppable<C extends Content>(
     else if ((free[free.length - 2] as number) > first) keep(run, (free[free.length - 2] as number) - run.start)
   })
   const editor = edit(state, null)
-  const parents = state.pending.pieces.map(({ parentId, parentCounter }) => ({ id: parentId, counter: parentCounter }))
+  const parents = piecesOf(state.pending).map(({ parentId, parentCounter }) => ({
+    id: parentId,
+    counter: parentCounter,
+  }))
   for (const { id, counter } of [...parents, ...needed]) {
     const run = counter === 0 ? undefined : findRun(runsOf(editor, id), counter)
     if (run !== undefined) keep(run, counter - run.start + 1)

@@ -4,6 +4,7 @@
  * A part is a delta like that of an edit, so every release can read it. Elements come by writer and counter, not in document order: what hangs
  * on an element of another writer waits for it. Left out: elements that hold replicated data.
  */
+
 import { addRange, type CausalContext, emptyContext, joinContexts } from '../../core/clock/causal-context'
 import { compareDots } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
@@ -13,6 +14,7 @@ import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
+import { piecesOf } from './pending'
 import { partOfRevival, type Revival } from './revival'
 import { nextStart } from './run-index'
 import { pieceOf } from './since'
@@ -45,7 +47,7 @@ function cutting(each: number): Cutting {
       const { root, pending, revivals } = state as SequenceState
       return (
         each *
-        [...pending.pieces, ...revivals.filter(({ content }) => content)].reduce(
+        [...piecesOf(pending), ...revivals.filter(({ content }) => content)].reduce(
           (sum, { length }) => sum + length,
           root.visible,
         )
@@ -86,7 +88,7 @@ function nextPart<C extends Content>(
     counter = isEnd ? 1 : to + 1
     if (isEnd) writerLog++
   }
-  const loose = [...pending.pieces, ...revivals]
+  const loose = [...piecesOf(pending), ...revivals]
   const revived: Revival<C>[] = []
   while (left > 0 && piece < loose.length) {
     const of = loose[piece] as Piece<C> | Revival<C>

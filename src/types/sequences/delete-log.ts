@@ -3,13 +3,21 @@
  *
  * A deletion takes one dot and names a range of one writer's elements. Deletions of single elements by consecutive dots,
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
- * replaced when it grows; the others stand in a log that versions share.
+ * replaced when it grows; the others stand in a tree that versions share.
  */
 import { memoByIdentity } from '../../core/base/memo'
 import { type CausalContext, contextOfDots, runReaching } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { everyReplica, getOf } from '../../core/clock/replica-map'
-import { emptyLog, type Log, logFindLast, logFrom, logGet, logItems, logPush } from '../../core/collections/log'
+import {
+  firstOf,
+  isInner,
+  itemsOf,
+  replaceItems,
+  type Selector,
+  type Sorted,
+  unsharedItems,
+} from '../../core/collections/sorted'
 
 /**
  * The deletions made by the dots `counter … counter + dots - 1`. Either one dot deletes a range of `length` elements, or each dot
@@ -27,7 +35,7 @@ export interface Deletion {
 
 /** Deletions of one writer, ascending by dot. */
 export interface DeleteLog {
-  readonly closed: Log<Deletion>
+  readonly closed: Sorted<Deletion>
   readonly last: Deletion | null
 }
 
@@ -42,7 +50,7 @@ class DeletionRecord implements Deletion {
   ) {}
 }
 
-const none: DeleteLog = { closed: /* @__PURE__ */ emptyLog(), last: null }
+const none: DeleteLog = { closed: [], last: null }
 
 /** The log without deletions. */
 export function emptyDeleteLog(): DeleteLog {
@@ -66,16 +74,14 @@ export function deletionOf(counter: number, id: ReplicaId, from: number, length:
   return new DeletionRecord(counter, 1, id, from, length, 1)
 }
 
-/** The log with the deletion of a dot above all its own. O(1). */
-export function pushDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
-  const { last } = log
-  if (last === null) return { closed: log.closed, last: deletion }
+/** The log with the deletion of a dot above all its own. O(1) if the last entry grows, else O(log n). */
+export function pushDeletion({ closed, last }: DeleteLog, deletion: Deletion): DeleteLog {
+  if (last === null) return { closed, last: deletion }
   const grown = deletion.dots === 1 && deletion.length === 1 ? grow(last, deletion) : null
-  if (grown !== null) return { closed: log.closed, last: grown }
-  // The empty log is one object for all, so nothing is pushed into it.
-  const closed = log.closed.length === 0 ? logFrom([last]) : logPush(log.closed, last)
-  return { closed, last: deletion }
+  return grown === null ? { closed: replaceItems(closed, atEnd, [last]), last: deletion } : { closed, last: grown }
 }
+
+const atEnd = (): number => -1
 
 /** The two as one entry, where the second, of one element, goes on as the first does; else null. */
 function grow(last: Deletion, next: Deletion): Deletion | null {
@@ -89,33 +95,38 @@ function grow(last: Deletion, next: Deletion): Deletion | null {
 }
 
 /** The deletions of a log, ascending. */
-export function* deletionsOf(log: DeleteLog): IterableIterator<Deletion> {
-  yield* logItems(log.closed)
-  if (log.last !== null) yield log.last
+export function deletionsOf({ closed, last }: DeleteLog, select?: Selector<Deletion>): Deletion[] {
+  const found = itemsOf(closed, select)
+  if (last !== null && !select?.(last)) found.push(last)
+  return found
 }
 
-/** The deletions of a log, ascending, without the full chunks that delete nothing between the ends of some elements. */
-export function* deletionsNear({ closed, last }: DeleteLog, elements: CausalContext): IterableIterator<Deletion> {
-  let passed = 0
-  for (const chunk of closed.full) {
-    passed += chunk.length
-    const isApart = everyReplica(elements, (wanted, id) => {
-      const runs = getOf(deletedBy(chunk), id) ?? []
+/** The deletions of a log, ascending, without the nodes that delete nothing between the ends of some elements. */
+export function deletionsNear({ closed, last }: DeleteLog, elements: CausalContext): Deletion[] {
+  const found: Deletion[] = []
+  const isApart = (node: Sorted<Deletion>): boolean =>
+    everyReplica(elements, (wanted, id) => {
+      const runs = getOf(deletedBy(node), id) ?? []
       return (runs[runReaching(runs, wanted[0] as number)] ?? Infinity) > (wanted.at(-1) as number)
     })
-    if (!isApart) yield* chunk
+  // The last node of each level is new in most versions, so a summary of it would not be used again.
+  const visit = (node: Sorted<Deletion>, isLast: boolean): void => {
+    if (!isLast && isApart(node)) return
+    if (isInner(node)) for (const kid of node) visit(kid, isLast && kid === node.at(-1))
+    else found.push(...node)
   }
-  yield* logItems(closed, passed)
-  if (last !== null) yield last
+  visit(closed, true)
+  if (last !== null) found.push(last)
+  return found
 }
 
-const deletedBy = /* @__PURE__ */ memoByIdentity((chunk: readonly Deletion[]) =>
-  contextOfDots(chunk.map(({ id, from, length }) => ({ id, counter: from, to: from + length - 1 }))),
+const deletedBy = /* @__PURE__ */ memoByIdentity((node: Sorted<Deletion>) =>
+  contextOfDots(itemsOf(node).map(({ id, from, length }) => ({ id, counter: from, to: from + length - 1 }))),
 )
 
 /** The lowest dot of a log, 0 if it has none. */
 export function firstDot({ closed, last }: DeleteLog): number {
-  return (logGet(closed, 0) ?? last)?.counter ?? 0
+  return (firstOf(closed) ?? last)?.counter ?? 0
 }
 
 /** The highest dot of a log, 0 if it has none. */
@@ -123,18 +134,15 @@ export function lastDot({ last }: DeleteLog): number {
   return last === null ? 0 : last.counter + last.dots - 1
 }
 
-/** Those deletions, and parts of them, whose dots lie in a range. O(log n) to find the first. */
-export function* deletionsWithin(log: DeleteLog, first: number, final: number): IterableIterator<Deletion> {
-  const start = Math.max(
-    0,
-    logFindLast(log.closed, deletion => deletion.counter <= first),
-  )
-  for (let i = start; i <= log.closed.length; i++) {
-    const deletion = i === log.closed.length ? log.last : logGet(log.closed, i)
-    if (deletion === null || deletion === undefined || deletion.counter > final) return
-    const part = partOfDeletion(deletion, first, final)
-    if (part !== null) yield part
-  }
+/** Selects the entries that have a dot in a range. */
+function reaching(first: number, final: number): Selector<Deletion> {
+  return ({ counter, dots }) => (counter + dots <= first ? -1 : Number(counter > final))
+}
+
+/** Those deletions, and parts of them, whose dots lie in a range. O(log n + found). */
+export function deletionsWithin(log: DeleteLog, first: number, final: number): Deletion[] {
+  if (first > final) return []
+  return deletionsOf(log, reaching(first, final)).map(deletion => partOfDeletion(deletion, first, final) as Deletion)
 }
 
 /** The part of an entry whose dots lie in a range; null if none do. */
@@ -151,102 +159,88 @@ export function partOfDeletion(deletion: Deletion, first: number, final: number)
 
 /** The deletions of `theirs` whose dots `ours` lacks. O(n) at most; what both share by reference costs little. */
 export function missingDeletions(ours: DeleteLog, theirs: DeleteLog): readonly Deletion[] {
+  if (theirs.last === null) return []
+  // Most often one deletion comes, and is newer.
+  if (theirs.closed.length === 0 && theirs.last.counter > lastDot(ours)) return [theirs.last]
+  const offered = unsharedItems(ours.closed, theirs.closed)
+  offered.push(theirs.last)
   const missing: Deletion[] = []
-  const first = firstDot(theirs)
-  // Most often all that comes is newer.
-  if (first > lastDot(ours)) return theirs.closed.length === 0 ? [theirs.last as Deletion] : [...deletionsOf(theirs)]
-  let i = sharedEntries(ours, theirs)
-  let at =
-    i > 0
-      ? i
-      : Math.max(
-          0,
-          logFindLast(ours.closed, deletion => deletion.counter <= first),
-        )
-  let known = entryAt(ours, at)
-  for (; ; i++) {
-    const deletion = entryAt(theirs, i)
-    if (deletion === undefined) return missing
-    if (deletion === known) {
-      known = entryAt(ours, ++at)
-      continue
-    }
-    const final = deletion.counter + deletion.dots - 1
+  for (const deletion of offered) {
     let next = deletion.counter
-    while (known !== undefined && known.counter <= final) {
-      const part = known.counter > next ? partOfDeletion(deletion, next, known.counter - 1) : null
+    const final = next + deletion.dots - 1
+    const addUpTo = (dot: number): void => {
+      const part = partOfDeletion(deletion, next, dot)
       if (part !== null) missing.push(part)
-      next = Math.max(next, known.counter + known.dots)
-      if (next > final + 1) break
-      known = entryAt(ours, ++at)
     }
-    const rest = partOfDeletion(deletion, next, final)
-    if (rest !== null) missing.push(rest)
+    for (const known of deletionsOf(ours, reaching(next, final))) {
+      addUpTo(known.counter - 1)
+      next = known.counter + known.dots
+    }
+    addUpTo(final)
   }
+  return missing
 }
 
-/** How many entries two logs share as whole chunks. */
-function sharedEntries(ours: DeleteLog, theirs: DeleteLog): number {
-  const [a, b] = [ours.closed, theirs.closed]
-  if (a.dropped > 0 || b.dropped > 0) return 0
-  let chunks = 0
-  while (chunks < a.full.length && a.full[chunks] === b.full[chunks]) chunks++
-  return chunks === 0 ? 0 : chunks * (a.full[0] as readonly Deletion[]).length
-}
-
-function entryAt({ closed, last }: DeleteLog, at: number): Deletion | undefined {
-  return at < closed.length ? logGet(closed, at) : at === closed.length ? (last ?? undefined) : undefined
-}
-
-/**
- * The log with deletions that it lacks; dots that it has are left as they are. O(1) for one above all its own, else
- * O(n).
- */
+/** The log with deletions that it lacks; dots that it has are left as they are. O(log n). */
 export function addDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
-  if (deletion.counter > lastDot(log)) return joinAt(log, deletion)
-  const all = [...deletionsOf(log)]
-  const fresh: Deletion[] = []
-  let next = deletion.counter
-  const final = deletion.counter + deletion.dots - 1
-  for (const known of all) {
-    if (known.counter > final) break
-    const part = known.counter > next ? partOfDeletion(deletion, next, known.counter - 1) : null
-    if (part !== null) fresh.push(part)
-    next = Math.max(next, known.counter + known.dots)
+  if (deletion.dots === 1 && deletion.counter > lastDot(log)) return pushDeletion(log, deletion)
+  return missingDeletions(log, { closed: none.closed, last: deletion }).reduce(withMissing, log)
+}
+
+function withMissing(log: DeleteLog, deletion: Deletion): DeleteLog {
+  const { counter, dots } = deletion
+  // A neighbour may become part of the new entry. If it loses only its first element, the entry after it may change too.
+  const entries = deletionsOf(log, reaching(counter - 1, counter - 1))
+  append(entries, deletion)
+  let end = counter + dots
+  for (let isMoved = true; isMoved; ) {
+    const [next] = deletionsOf(log, reaching(end, end))
+    if (next === undefined) break
+    append(entries, next)
+    isMoved = entries.at(-1) !== next
+    end += next.dots
   }
-  const rest = partOfDeletion(deletion, next, final)
-  if (rest !== null) fresh.push(rest)
-  return fresh.length === 0 ? log : deleteLogOf([...all, ...fresh].sort((a, b) => a.counter - b.counter))
+  const select = reaching(counter - 1, end - 1)
+  if (log.last !== null && select(log.last) < 0) entries.unshift(log.last)
+  const last = end > lastDot(log) ? (entries.pop() as Deletion) : log.last
+  return { closed: replaceItems(log.closed, select, entries), last }
 }
 
 /** The log of deletions that ascend, in its one canonical form: entries as long as they can be, from the first dot on. */
 export function deleteLogOf(deletions: Iterable<Deletion>): DeleteLog {
-  let log = none
-  for (const deletion of deletions) log = joinAt(log, deletion)
-  return log
+  const entries: Deletion[] = []
+  for (const deletion of deletions) append(entries, deletion)
+  return logOf(entries)
+}
+
+function logOf(entries: Deletion[]): DeleteLog {
+  const last = entries.pop()
+  return last === undefined ? none : { closed: replaceItems(none.closed, atEnd, entries), last }
 }
 
 /** An entry that goes on where another ends belongs to that one: the whole, or, in another direction, its first element. */
-function joinAt(log: DeleteLog, deletion: Deletion): DeleteLog {
-  const { closed, last } = log
+function append(entries: Deletion[], deletion: Deletion): void {
+  const last = entries.at(-1)
   const { counter, dots, from, length, step } = deletion
-  if (last === null || last.counter + last.dots !== counter || length !== dots) return pushDeletion(log, deletion)
-  const grown = grow(last, partOfDeletion(deletion, counter, counter) as Deletion)
-  if (grown === null) return pushDeletion(log, deletion)
-  if (dots === 1) return { closed, last: grown }
-  if (grown.step !== step)
-    return pushDeletion({ closed, last: grown }, partOfDeletion(deletion, counter + 1, counter + dots - 1) as Deletion)
-  const start = step === 1 ? last.from : from
-  return {
-    closed,
-    last: makeDeletion(last.counter, last.dots + dots, last.id, start, last.length + length, step),
+  const grown = last && length === dots && grow(last, partOfDeletion(deletion, counter, counter) as Deletion)
+  if (!grown) entries.push(deletion)
+  else if (dots === 1 || grown.step !== step) {
+    entries[entries.length - 1] = grown
+    if (dots > 1) entries.push(partOfDeletion(deletion, counter + 1, counter + dots - 1) as Deletion)
+  } else {
+    const start = step === 1 ? last.from : from
+    entries[entries.length - 1] = makeDeletion(
+      last.counter,
+      last.dots + dots,
+      last.id,
+      start,
+      last.length + length,
+      step,
+    )
   }
 }
 
 /** The log without the deletions of dots up to `floor`; the same reference when it has none. */
 export function withoutDeletions(log: DeleteLog, floor: number): DeleteLog {
-  const first = logGet(log.closed, 0) ?? log.last
-  if (first === null || first === undefined || first.counter > floor) return log
-  const kept = [...deletionsWithin(log, floor + 1, Number.MAX_SAFE_INTEGER)]
-  return kept.length === 0 ? none : { closed: logFrom(kept.slice(0, -1)), last: kept.at(-1) as Deletion }
+  return log.last === null || firstDot(log) > floor ? log : logOf(deletionsWithin(log, floor + 1, Infinity))
 }

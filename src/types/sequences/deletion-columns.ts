@@ -28,7 +28,7 @@ export function writeDeletions(writer: Writer, by: ReplicaId, log: DeleteLog, in
     writer.numbers([only.counter - 1, headOf(only), zigzag(only.from - only.counter)], packer)
     return
   }
-  const deletions = [...deletionsOf(log)]
+  const deletions = deletionsOf(log)
   const others = otherIds(by, deletions)
   writer.beginList(others.length)
   for (const id of others) writer.id(id)
@@ -95,7 +95,7 @@ export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): De
   if (others.some(id => !last.has(id))) reader.refuse('only ids that are used', others.length, 'non-canonical')
   if (deletions.length === 1) return { closed: emptyDeleteLog().closed, last: deletions[0] as Deletion }
   const log = deleteLogOf(deletions)
-  const entries = [...deletionsOf(log)]
+  const entries = deletionsOf(log)
   if (entries.length !== deletions.length || entries.some((entry, k) => entry.dots !== deletions[k]?.dots))
     reader.refuse('deletion entries of maximal length', deletions.length, 'non-canonical')
   return log

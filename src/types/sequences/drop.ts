@@ -23,7 +23,7 @@ import type { Seen } from '../contract'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
 import { partOfPiece } from './integrate'
-import { eachRange } from './pending'
+import { eachRange, piecesOf } from './pending'
 import { type Run, right, rootRun } from './run'
 import { runIndexOf } from './run-index'
 import { appendSpan, type Content, partOf, type Span } from './span'
@@ -98,7 +98,7 @@ export function dropElements<C extends Content>(
   }
   const { gone, lost, dropped, patches } = editor.pending
   const pieces: Piece<C>[] = []
-  for (const piece of [...editor.pending.pieces, ...orphans]) {
+  for (const piece of [...piecesOf(editor.pending), ...orphans]) {
     const { id, counter, length } = piece
     const end = counter + length - 1
     const goes = within(dots, id, counter, end)

@@ -89,10 +89,6 @@ export function reopen<C extends Content>(editor: Editor<C>, state: SequenceStat
 /** The state as edited; the one from the start when nothing was. */
 export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   flush(editor)
-  if (editor.pending.owner === editor) {
-    const { pieces, gone, lost, dropped, patches } = editor.pending
-    editor.pending = makePending(null, pieces, gone, lost, dropped, patches)
-  }
   const { start, path, writerLogs, pending, floor } = editor
   // Nodes that were changed in place keep their root: such a state is made anew all the same.
   if (path.root === start.root && writerLogs === start.writerLogs && pending === start.pending && floor === start.floor)
@@ -207,11 +203,11 @@ export function insertBehind<C extends Content>(
 
 function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counter: number, content: C): Piece<C> {
   const run = makeRun(id, counter, rootRun, 0, right)
-  const { owner, pieces, gone, lost, dropped, patches } = editor.pending
+  const { pieces, gone, lost, dropped, patches } = editor.pending
   if (gone === null) {
     flush(editor)
     const isNothing = editor.pending === noPending() && countReplicas(editor.writerLogs) === 0
-    editor.pending = isNothing ? noPendingPlaced() : makePending(owner, pieces, goneOf(editor), lost, dropped, patches)
+    editor.pending = isNothing ? noPendingPlaced() : makePending(null, pieces, goneOf(editor), lost, dropped, patches)
   }
   addNewRun(editor, run)
   editor.path.root = treeOf([makeSpan(run, 0, content.length, true, content)])

@@ -1,6 +1,7 @@
 /**
  * Time travel: a sequence as it was when just some dots had been seen, and a sequence without its past.
  */
+
 import { InvariantError } from '../../core/base/error'
 import {
   type CausalContext,
@@ -17,7 +18,7 @@ import { dropElements } from './drop'
 import { edit, finish } from './editor'
 import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
-import { eachRange } from './pending'
+import { eachRange, piecesOf } from './pending'
 import { awaitedBy, holderOf, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { appendSpan, type Content, makeSpan, partOf, type Span } from './span'
@@ -71,7 +72,7 @@ export function sequenceAt<C extends Content>(
     revive(first + length - 1)
   })
   // A piece may hold several changes.
-  const pieces = state.pending.pieces.flatMap(piece => {
+  const pieces = piecesOf(state.pending).flatMap(piece => {
     const { id, counter, length } = piece
     const parts: Piece<C>[] = []
     eachRange(within(seen, id, counter, counter + length - 1), (from, to) => {

@@ -5,9 +5,11 @@
  * only the second has is placed in the first. Facts are only added, so elements need no causal join; only what a compaction
  * has dropped is known by its absence.
  */
+
 import {
   type CausalContext,
   contextLeq,
+  contextsDisjoint,
   emptyContext,
   joinContexts,
   sameContexts,
@@ -17,6 +19,7 @@ import {
 import { counterMax } from '../../core/clock/dot'
 import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../../core/clock/replica-map'
 import { joinVersions, type VersionVector } from '../../core/clock/version-vector'
+import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import { keepsShared, type Seen, touchesOnlyNamed } from '../contract'
 import { type ElementRules, mayLose } from './content'
 import {
@@ -31,13 +34,13 @@ import { dropElements, hasParentIn } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
 import { partOfPiece, placePiece, seekPlace } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
-import { joinRevivals } from './revival'
+import { joinRevivals, sameItems } from './revival'
 import { differingElements, revive, withRevivals } from './revive'
 import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
 import { isEmptyTree, treeOf } from './span-tree'
 import { emptyState, goneOf, isPlainlyOther, makePending, noWriterLog, type Piece, type SequenceState } from './state'
-import { dotsOfPieces, markAllDeleted, markRangeDeleted, within } from './tombstones'
+import { dotsOfPieces, type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
 import { adopter, type PairVisitor, walkPair } from './walk'
 
 /** The join; `a` itself when `b` adds nothing. `rules` say what is joined within elements, if anything is. */
@@ -86,25 +89,27 @@ function joinElements<C extends Content>(
   if (edited !== null) return edited
   const editor = edit(a, owner)
   raiseFloor(editor, b.floor)
-  const missing = joinTrees(editor, a, b, seenByA, seenByB, rules)
-  joinParts(editor, b, seenByA, seenByB, rules)
+  const placed: Elements[] = []
+  const missing = joinTrees(editor, a, b, seenByA, seenByB, rules, placed)
+  joinParts(editor, b, seenByA, seenByB, rules, placed)
   // What hangs on them becomes pending, as it does when it arrives in a delta.
   if (missing !== undefined) dropElements(editor, missing, missing, emptyContext(), rules)
   return finish(editor)
 }
 
-/** Takes over the deletions and the pending parts of the second, and places what can be placed. */
+/** Takes over the deletions and the pending parts of the second, and places what can be placed. `placed` is new in the tree. */
 export function joinParts<C extends Content>(
   editor: Editor<C>,
   b: SequenceState<C>,
   seenByA: Seen,
   seenByB: Seen,
   rules: ElementRules<C> | null,
+  placed: Elements[] = [],
 ): void {
   if (!isEmptyTree(editor.path.root)) indexPendingDeletes(editor)
   joinDeletions(editor, b)
-  joinPending(editor, b, seenByA, seenByB, rules)
-  placePending(editor, rules)
+  joinPending(editor, b, seenByA, seenByB, rules, placed)
+  placePending(editor, placed, rules)
   forgetDropped(editor, b, seenByA, seenByB)
 }
 
@@ -146,6 +151,7 @@ function joinTrees<C extends Content>(
   seenByA: Seen,
   seenByB: Seen,
   rules: ElementRules<C> | null,
+  placed: Elements[],
 ): CausalContext | undefined {
   const dropsFromB = removes(seenByA, editor)
   const dropsFromA = removes(seenByB, editor)
@@ -193,6 +199,7 @@ function joinTrees<C extends Content>(
       const first = part.run.start + part.offset
       rules?.forgetPatches(editor, part)
       applyPending(editor, part.run.id, first, first + part.length - 1, rules)
+      placed.push({ id: part.run.id, counter: first, length: part.length })
     }
   for (const span of changed) rules?.replaceContent(editor, span)
   for (const span of dead) markSpanDeleted(editor, span, true)
@@ -226,9 +233,9 @@ function settledDots<C extends Content>(seen: CausalContext, { pending }: Sequen
 
 /** Takes the tree of the second as it is: there is nothing to compare it with. */
 function takeTree<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
-  const { owner, pieces, lost, dropped, patches } = editor.pending
+  const { pieces, lost, dropped, patches } = editor.pending
   editor.path.root = b.root
-  editor.pending = makePending(owner, pieces, b.pending.gone ?? emptyContext(), b.pending.lost, dropped, patches)
+  editor.pending = makePending(null, pieces, b.pending.gone ?? emptyContext(), b.pending.lost, dropped, patches)
   flush(editor)
   editor.id = null
   editor.writerLogs = joinReplicaMaps(editor.writerLogs, b.writerLogs, ({ deletes }, theirs) =>
@@ -285,13 +292,14 @@ function joinPending<C extends Content>(
   seenByA: Seen,
   seenByB: Seen,
   rules: ElementRules<C> | null,
+  placed: Elements[],
 ): void {
   const { pieces, lost, dropped } = b.pending
   if (removes(seenByB, editor) && editor.pending.pieces.length > 0) {
     const seen = settledDots(seenByB, b)
-    const left = editor.pending.pieces.flatMap(piece => [...unseenPieces(piece, seen)])
-    if (left.length !== editor.pending.pieces.length || left.some((piece, i) => piece !== editor.pending.pieces[i]))
-      withPending(editor, { owner: null, pieces: left })
+    const own = itemsOf(editor.pending.pieces)
+    const left = own.flatMap(piece => [...unseenPieces(piece, seen)])
+    if (!sameItems(left, own, Object.is)) withPending(editor, { byParent: null, pieces: left })
   }
   const known = editor.pending.dropped
   const absent = removes(seenByA, editor) ? joinContexts(seenByA, known) : known
@@ -299,10 +307,14 @@ function joinPending<C extends Content>(
     const inB = joinContexts(known, removes(seenByB, editor) ? joinContexts(seenByB, dropped) : dropped)
     rules.joinPendingPatches(editor, b.pending, joinContexts(absent, dropped), inB, seenByA, seenByB)
   }
-  for (const piece of pieces)
+  // Pieces that both sides share are pending here already.
+  const offered = pieces.length < 2 ? (pieces as readonly Piece<C>[]) : unsharedItems(editor.pending.pieces, pieces)
+  for (const piece of offered)
     for (const part of absent.ids.length > 0 ? unseenPieces(piece, absent) : [piece]) {
-      if (placePiece(editor, part)) applyPending(editor, part.id, part.counter, part.counter + part.length - 1, rules)
-      else addPiece(editor, part)
+      if (placePiece(editor, part)) {
+        applyPending(editor, part.id, part.counter, part.counter + part.length - 1, rules)
+        if (editor.pending.pieces.length > 0) placed.push(part)
+      } else addPiece(editor, part)
     }
   if (!isEmptyTree(editor.path.root)) indexPendingDeletes(editor)
   markAllDeleted(editor, lost, false)
@@ -354,7 +366,8 @@ function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>
   const { gone, lost, dropped, pieces, patches } = editor.pending
   const seen = [seenByA, seenByB].filter(side => !touchesOnlyNamed(side))
   const all = joinContexts(joinContexts(start.pending.dropped, b.pending.dropped), dropped)
-  const known = subtractContexts(seen.reduce<CausalContext>(joinContexts, all), dotsOfPieces(pieces))
+  const reached = seen.reduce<CausalContext>(joinContexts, all)
+  const known = contextsDisjoint(reached, gone ?? lost) ? reached : subtractContexts(reached, dotsOfPieces(pieces))
   const next = {
     gone: gone === null ? null : subtractContexts(gone, known),
     lost: subtractContexts(lost, known),

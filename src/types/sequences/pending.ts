@@ -1,6 +1,7 @@
 /**
  * What waits: pieces whose parents have not arrived, and what is known of elements that have not.
  */
+
 import {
   contextsDisjoint,
   emptyContext,
@@ -8,21 +9,22 @@ import {
   rangeContext,
   subtractContexts,
 } from '../../core/clock/causal-context'
-import { compareDots, type Dot } from '../../core/clock/dot'
+import { compareDots } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
+import { itemsOf, replaceItems, type Selector } from '../../core/collections/sorted'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
 import { partOfPiece, placePiece } from './integrate'
 import { right } from './run'
-import { appended, type Content } from './span'
+import { appended, type Content, concatenated, spanLengthMax } from './span'
 import { isEmptyTree } from './span-tree'
 import { goneOf, makePending, makePiece, type Pending, type Piece } from './state'
-import { markAllDeleted, markRangeDeleted, within } from './tombstones'
+import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
 
 /** The pending parts with some of them replaced. */
 export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
-  const { owner, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
-  editor.pending = makePending(owner, pieces, gone, lost, dropped, patches)
+  const { byParent, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
+  editor.pending = makePending(byParent, pieces, gone, lost, dropped, patches)
 }
 
 /** Finds out which deleted elements are not placed, where that was not needed before. */
@@ -63,56 +65,82 @@ export function applyPending<C extends Content>(
   }
 }
 
-/** Keeps a piece that has no place yet; elements that are pending already stay as they are. */
+/** Selects, among disjoint ranges of elements that ascend, those that have one of `from … to`. */
+export function overlapping(id: ReplicaId, from: number, to: number): Selector<Elements> {
+  return each =>
+    each.id === id ? (each.counter + each.length <= from ? -1 : Number(each.counter > to)) : each.id < id ? -1 : 1
+}
+
+/** Selects the pieces that hang on the elements `from … to`. */
+function hangingOn(id: ReplicaId, from: number, to: number): Selector<Piece<unknown>> {
+  return ({ parentId, parentCounter }) =>
+    parentId === id ? (parentCounter < from ? -1 : Number(parentCounter > to)) : parentId < id ? -1 : 1
+}
+
+function compareParents(a: Piece<unknown>, b: Piece<unknown>): number {
+  return a.parentId === b.parentId
+    ? a.parentCounter - b.parentCounter || compareDots(a, b)
+    : a.parentId < b.parentId
+      ? -1
+      : 1
+}
+
+/** Keeps a piece that has no place yet; elements that are pending already stay as they are. O(log n). */
 export function addPiece<C extends Content>(editor: Editor<C>, piece: Piece<C>): void {
-  const { pending, path } = editor
-  if (isKnown(pending.pieces, piece)) return
-  // Without a builder's token the editor itself is one until it is finished.
-  const token = path.owner ?? editor
-  const isOwned = pending.owner === token
-  const pieces = (isOwned ? pending.pieces : pending.pieces.slice()) as Piece<C>[]
-  let at = lowerBound(pieces, piece)
-  const before = pieces[at - 1]
-  const end = piece.counter + piece.length
-  let next = piece.counter
-  if (before !== undefined && before.id === piece.id) next = Math.max(next, before.counter + before.length)
-  while (next < end) {
-    const known = pieces[at]
-    const isApart = known === undefined || known.id !== piece.id || known.counter >= end
-    const to = isApart ? end : known.counter
-    if (to > next) pieces.splice(at++, 0, partOfPiece(piece, next - piece.counter, to - piece.counter))
-    if (isApart) break
-    next = known.counter + known.length
-    at++
+  const { id, counter, length } = piece
+  const select = overlapping(id, counter - 1, counter + length)
+  const near = itemsOf<Piece<C>>(editor.pending.pieces, select)
+  const parts: Piece<C>[] = []
+  let next = 0
+  for (const known of near) {
+    const start = known.counter - counter
+    if (start > next) parts.push(partOfPiece(piece, next, start))
+    parts.push(known)
+    next = start + known.length
   }
-  mergePieces(pieces, lowerBound(pieces, piece))
-  if (!isOwned || pieces !== pending.pieces)
-    editor.pending = makePending(token, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
+  if (next < length) parts.push(partOfPiece(piece, next, length))
+  if (parts.length > near.length) replacePieces(editor, select, near, joinPieces(parts, spanLengthMax))
 }
 
-/** Whether all elements of a piece are pending already, as part of one piece. */
-function isKnown(pieces: readonly Piece<unknown>[], piece: Piece<unknown>): boolean {
-  const at = lowerBound(pieces, piece)
-  const found = pieces[at]?.counter === piece.counter && pieces[at]?.id === piece.id ? pieces[at] : pieces[at - 1]
-  return found !== undefined && found.id === piece.id && found.counter + found.length >= piece.counter + piece.length
+function replacePieces<C extends Content>(
+  editor: Editor<C>,
+  select: Selector<Piece<C>>,
+  old: readonly Piece<C>[],
+  next: readonly Piece<C>[],
+): void {
+  let { byParent, pieces, gone, lost, dropped, patches } = editor.pending
+  if (byParent !== null)
+    for (const piece of [...old, ...next])
+      byParent = replaceItems(byParent, other => compareParents(other, piece), next.includes(piece) ? [piece] : [])
+  editor.pending = makePending(byParent, replaceItems(pieces, select, next), gone, lost, dropped, patches)
 }
 
-/** Joins the pieces around a place where one goes on where another ends. */
-function mergePieces<C extends Content>(pieces: Piece<C>[], around: number): void {
-  for (let at = Math.max(1, around); at < pieces.length && at <= around + 2; ) {
-    const [before, next] = [pieces[at - 1] as Piece<C>, pieces[at] as Piece<C>]
-    if (!continuesPiece(before, next)) {
-      at++
-      continue
+/** The pending pieces in their canonical form: ascending by dot, and none continues another. O(n). */
+export function piecesOf<C extends Content>({ pieces }: Pending<C>): readonly Piece<C>[] {
+  return pieces.length < 2 ? (pieces as readonly Piece<C>[]) : joinPieces(itemsOf(pieces), Infinity)
+}
+
+/** Joins pieces that continue each other. Joining copies values, so it stops at `most` of them. */
+function joinPieces<C extends Content>(pieces: readonly Piece<C>[], most: number): Piece<C>[] {
+  const joined: Piece<C>[] = []
+  for (let at = 0; at < pieces.length; ) {
+    const start = at++
+    const first = pieces[start] as Piece<C>
+    let { id, counter, length, content } = first
+    for (let next = pieces[at]; next && continuesPiece(pieces[at - 1] as Piece<C>, next); next = pieces[++at]) {
+      if (typeof content === 'string') content = appended(content, next.content as C)
+      else if (content !== null && length + next.length > most) break
+      length += next.length
     }
-    const content = before.content === null ? null : appended(before.content, next.content as C)
-    const { id, counter, parentId, parentCounter, side } = before
-    pieces.splice(
-      at - 1,
-      2,
-      makePiece(id, counter, before.length + next.length, parentId, parentCounter, side, content),
+    if (Array.isArray(content) && at > start + 1)
+      content = concatenated(pieces.slice(start, at).map(part => part.content as C))
+    joined.push(
+      at === start + 1
+        ? first
+        : makePiece(id, counter, length, first.parentId, first.parentCounter, first.side, content),
     )
   }
+  return joined
 }
 
 /** Whether a piece goes on where another ends, so that the two are one. */
@@ -127,49 +155,33 @@ export function continuesPiece(before: Piece<unknown>, next: Piece<unknown>): bo
   )
 }
 
-/** Where the first piece is that starts at a dot or behind it. */
-function lowerBound(pieces: readonly Dot[], dot: Dot): number {
-  let low = 0
-  let high = pieces.length
-  if (high > 0 && compareDots(pieces[high - 1] as Dot, dot) < 0) return high
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (compareDots(pieces[middle] as Dot, dot) < 0) low = middle + 1
-    else high = middle
-  }
-  return low
-}
-
-/** Places all pending pieces that can be placed now. */
-export function placePending<C extends Content>(editor: Editor<C>, rules: ElementRules<C> | null): void {
-  const { path, pending } = editor
-  if (isEmptyTree(path.root)) return
+/** Places the pending pieces that waited for the `placed` elements, and those that waited for them. O(log n) for each. */
+export function placePending<C extends Content>(
+  editor: Editor<C>,
+  placed: Elements[],
+  rules: ElementRules<C> | null,
+): void {
+  if (isEmptyTree(editor.path.root)) return
   indexPendingDeletes(editor)
-  if (pending.pieces.length === 0 || (path.root === editor.start.root && path.owner === null)) return
-  const waiting = childrenByParent(pending.pieces)
-  const placed = new Set<Piece<C>>()
-  const queue = [...pending.pieces]
-  for (let i = 0; i < queue.length; i++) {
-    const piece = queue[i] as Piece<C>
-    if (placed.has(piece) || !placePiece(editor, piece)) continue
-    placed.add(piece)
-    const { id, counter, length } = piece
-    applyPending(editor, id, counter, counter + length - 1, rules)
-    for (const child of waiting.get(id) ?? [])
-      if (child.parentCounter >= counter && child.parentCounter < counter + length) queue.push(child)
+  const { pending } = editor
+  if (pending.pieces.length === 0 || (placed.length === 0 && pending === editor.start.pending)) return
+  let queue = placed
+  // Without an index, nothing tells that the pieces were tried against this tree.
+  if (pending.byParent === null) {
+    queue = itemsOf(pending.pieces)
+    withPending(editor, { byParent: replaceItems([], () => 0, itemsOf(pending.pieces).sort(compareParents)) })
   }
-  if (placed.size > 0)
-    withPending(editor, { owner: null, pieces: editor.pending.pieces.filter(piece => !placed.has(piece)) })
-}
-
-function childrenByParent<C>(pieces: readonly Piece<C>[]): Map<ReplicaId, Piece<C>[]> {
-  const children = new Map<ReplicaId, Piece<C>[]>()
-  for (const piece of pieces) {
-    const list = children.get(piece.parentId)
-    if (list === undefined) children.set(piece.parentId, [piece])
-    else list.push(piece)
+  for (const { id, counter, length } of queue) {
+    const { byParent, pieces } = editor.pending
+    const last = counter + length - 1
+    const own = itemsOf<Piece<C>>(pieces, overlapping(id, counter, last))
+    for (const piece of itemsOf<Piece<C>>(byParent ?? [], hangingOn(id, counter, last), own)) {
+      if (!placePiece(editor, piece)) continue
+      replacePieces(editor, other => compareDots(other, piece), [piece], [])
+      applyPending(editor, piece.id, piece.counter, piece.counter + piece.length - 1, rules)
+      queue.push(piece)
+    }
   }
-  return children
 }
 
 /** Calls `each` with the two ends of every run. */

@@ -1,6 +1,7 @@
 /**
  * Reads what `write.ts` writes, trusting nothing.
  */
+
 import { type CausalContext, sameContexts } from '../../core/clock/causal-context'
 import { compareDots, counterMax } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
@@ -20,7 +21,7 @@ import { type DeleteLog, firstDot } from './delete-log'
 import { readDeletions } from './deletion-columns'
 import { edit, finish } from './editor'
 import { joinParts } from './join'
-import { continuesPiece } from './pending'
+import { continuesPiece, piecesOf } from './pending'
 import { readTree } from './read-tree'
 import { readRevivals } from './revival-codec'
 import { left, right, rootRun, runLengthMax } from './run'
@@ -101,7 +102,7 @@ function readParts<C extends Content>(
   // What was written was in its place and had its effect: reading it changes nothing more.
   const isSettled =
     state.root === start.root &&
-    state.pending.pieces.length === pieces.length &&
+    piecesOf(state.pending).length === pieces.length &&
     state.pending.patches.length === patches.length &&
     sameContexts(state.pending.lost, lost) &&
     sameContexts(state.pending.dropped, dropped) &&

@@ -4,11 +4,13 @@
  * They map ranges of elements to sets of revocations, and are joined element by element. `revive.ts` applies them to the tree.
  * docs/internals/sequence.md explains the rules.
  */
+
 import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
 import { compareDots, type Dot } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
+import { countLeading } from '../../core/collections/search'
 import { type Content, concatenated } from './span'
 
 /** The record of one undo for an element. Its dot is the dot of the undo. */
@@ -93,14 +95,7 @@ export function partOfRevival<C extends Content>(revival: Revival<C>, from: numb
 
 /** The index of the first revival that reaches an element, or lies behind it. */
 function reaching(revivals: Revivals<unknown>, id: ReplicaId, counter: number): number {
-  let low = 0
-  for (let high = revivals.length; low < high; ) {
-    const middle = (low + high) >> 1
-    const revival = revivals[middle] as Revival<unknown>
-    if (revival.id === id ? lastOf(revival) < counter : revival.id < id) low = middle + 1
-    else high = middle
-  }
-  return low
+  return countLeading(revivals, revival => (revival.id === id ? lastOf(revival) < counter : revival.id < id))
 }
 
 /** The revival of an element. O(log n). */

@@ -3,6 +3,7 @@
  *
  * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots.
  */
+
 import {
   addRange,
   type CausalContext,
@@ -18,6 +19,7 @@ import {
 import { compareDots } from '../../core/clock/dot'
 import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
 import { joinVersions } from '../../core/clock/version-vector'
+import { itemsOf } from '../../core/collections/sorted'
 import type { Gap } from '../contract'
 import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
@@ -25,7 +27,7 @@ import { type Deletion, deleteLogOf, deletionsWithin } from './delete-log'
 import { edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
-import { eachRange } from './pending'
+import { eachRange, overlapping } from './pending'
 import { eachStretchOf, lastOf, partOfRevival, type Revival, type Revivals, revivalAt, revocationIn } from './revival'
 import { type Run, right, rootRun } from './run'
 import { type Content, partOf, type Span } from './span'
@@ -111,10 +113,13 @@ export function sequenceSince<C extends Content>(
     },
     !resend,
   )
-  for (const piece of newer.pending.pieces)
-    eachRange(within(claimed, piece.id, piece.counter, piece.counter + piece.length - 1), (low, high) =>
-      pieces.push(partOfPiece(piece, low - piece.counter, high - piece.counter + 1)),
-    )
+  if (newer.pending.pieces.length > 0)
+    eachDotRange(claimed, (id, from, to) => {
+      for (const piece of itemsOf(newer.pending.pieces, overlapping(id, from, to)))
+        pieces.push(
+          partOfPiece(piece, Math.max(0, from - piece.counter), Math.min(piece.length, to - piece.counter + 1)),
+        )
+    })
   const patches =
     children?.finish().filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch)) ?? []
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
@@ -122,7 +127,7 @@ export function sequenceSince<C extends Content>(
   // What waits for its parent at the reader is not in its tree.
   if (newer.floor.ids.length > 0) {
     const editor = edit(newer, null)
-    for (const { id, counter, length } of older.pending.pieces)
+    for (const { id, counter, length } of itemsOf(older.pending.pieces))
       eachRange(within(gap.seenByNewer, id, counter, counter + length - 1), (low, high) =>
         eachPart(
           editor,
@@ -137,7 +142,7 @@ export function sequenceSince<C extends Content>(
       )
   }
   // What is pending there has no place, and is not dropped.
-  dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
+  if (dropped.ids.length > 0) dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
   const unknownDropped = unknownTo(older, subtractContexts(newer.pending.dropped, older.pending.dropped), gap, false)
   dropped = joinContexts(dropped, unknownDropped)
   // What the delta claims and does not have is dropped by that.
@@ -227,7 +232,9 @@ function deletionsIn<C extends Content>(state: SequenceState<C>, dots: CausalCon
   return mapReplicas(dots, (runs, by) => {
     const { deletes } = getOf(state.writerLogs, by) ?? noWriterLog()
     const found: Deletion[] = []
-    eachRange(runs, (low, high) => found.push(...deletionsWithin(deletes, low, high)))
+    eachRange(runs, (low, high) => {
+      for (const deletion of deletionsWithin(deletes, low, high)) found.push(deletion)
+    })
     return found.length === 0 ? undefined : { runs: noWriterLog().runs, deletes: deleteLogOf(found) }
   })
 }

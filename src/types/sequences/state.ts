@@ -24,6 +24,7 @@ import {
   type ReplicaMap,
 } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
+import type { Sorted } from '../../core/collections/sorted'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
 import type { Revivals } from './revival'
 import { makeRun, type Run, rootRun, type Side } from './run'
@@ -59,10 +60,10 @@ export interface Patch {
 
 /** The parts that wait for elements that have not arrived. */
 export interface Pending<C> {
-  /** The token of the builder that may still add pieces in place. */
-  readonly owner: object | null
-  /** Ascending by dot. No piece continues another. */
-  readonly pieces: readonly Piece<C>[]
+  /** The pieces again, ascending by parent. It is null until a tree needs it, and whoever replaces `pieces` may reset it. */
+  readonly byParent: Sorted<Piece<C>> | null
+  /** Ascending by dot. Only a piece of many values may be continued by another; `piecesOf` joins those. */
+  readonly pieces: Sorted<Piece<C>>
   /** Deleted elements that are not placed. Null if nothing is placed; they then follow from the deletions and `lost`. */
   readonly gone: ReplicaMap<Runs> | null
   /** The subset that was deleted without a dot, or below the floor. Its content is not kept. */
@@ -110,8 +111,8 @@ class PieceRecord<C> implements Piece<C> {
 
 class PendingRecord<C> implements Pending<C> {
   constructor(
-    readonly owner: object | null,
-    readonly pieces: readonly Piece<C>[],
+    readonly byParent: Sorted<Piece<C>> | null,
+    readonly pieces: Sorted<Piece<C>>,
     readonly gone: ReplicaMap<Runs> | null,
     readonly lost: ReplicaMap<Runs>,
     readonly dropped: ReplicaMap<Runs>,
@@ -121,14 +122,14 @@ class PendingRecord<C> implements Pending<C> {
 
 /** Makes pending parts; all are made here. The one object for nothing where there is nothing. */
 export function makePending<C>(
-  owner: object | null,
-  pieces: readonly Piece<C>[],
+  byParent: Sorted<Piece<C>> | null,
+  pieces: Sorted<Piece<C>>,
   gone: ReplicaMap<Runs> | null,
   lost: ReplicaMap<Runs>,
   dropped: ReplicaMap<Runs>,
   patches: readonly Patch[],
 ): Pending<C> {
-  return new PendingRecord(owner, pieces, gone, lost, dropped, patches)
+  return new PendingRecord(byParent, pieces, gone, lost, dropped, patches)
 }
 
 /** Nothing pending, in a sequence that is not empty. */

@@ -1,6 +1,7 @@
 /**
  * Deletes by element: tombstones where the elements are placed, a note where they are not.
  */
+
 import {
   addRange,
   type CausalContext,
@@ -14,6 +15,7 @@ import {
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
+import { itemsOf, type Sorted } from '../../core/collections/sorted'
 import { type Editor, markDeleted, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
 import { type Content, continues, joined, makeSpan, partOf } from './span'
@@ -103,19 +105,29 @@ export function replacePart<C extends Content>(
 }
 
 function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {
-  const { owner, pieces, gone, lost, dropped, patches } = editor.pending
+  const { byParent, pieces, gone, lost, dropped, patches } = editor.pending
   const isUnplaced = gone === null && isEmptyTree(editor.path.root)
   const next = isUnplaced ? null : addRange(gone ?? emptyContext(), id, from, to)
   const nextLost = keeps ? lost : addRange(lost, id, from, to)
   const left = patches.filter(patch => patch.id !== id || patch.counter < from || patch.counter > to)
   if (next === gone && nextLost === lost && left.length === patches.length) return
-  editor.pending = makePending(owner, pieces, next, nextLost, dropped, left.length === patches.length ? patches : left)
+  editor.pending = makePending(
+    byParent,
+    pieces,
+    next,
+    nextLost,
+    dropped,
+    left.length === patches.length ? patches : left,
+  )
 }
 
+/** Consecutive elements of one writer. */
+export type Elements = Pick<Piece<unknown>, 'id' | 'counter' | 'length'>
+
 /** The dots of pieces. */
-export function dotsOfPieces(pieces: readonly Pick<Piece<unknown>, 'id' | 'counter' | 'length'>[]): CausalContext {
+export function dotsOfPieces(pieces: Sorted<Elements>): CausalContext {
   let dots: CollectedDots
-  for (const { id, counter, length } of pieces) dots = collectDot(dots, id, counter, counter + length - 1)
+  for (const { id, counter, length } of itemsOf(pieces)) dots = collectDot(dots, id, counter, counter + length - 1)
   return contextOfDots(dots)
 }
 

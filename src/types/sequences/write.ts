@@ -15,6 +15,7 @@ import { writeReplicaMap } from '../../core/codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { writeDeletions } from './deletion-columns'
+import { piecesOf } from './pending'
 import { relinked } from './relink'
 import { writeRevivals } from './revival-codec'
 import { withoutRevivedContent } from './revive'
@@ -78,7 +79,8 @@ export function writeSequence<C extends Content>(
 ): void {
   const state = writer.isCopy ? relinked(given) : given
   const { root, writerLogs, pending, floor, revivals } = state
-  const { pieces, lost, dropped, patches } = pending
+  const { lost, dropped, patches } = pending
+  const pieces = piecesOf(pending)
   // All writers are gone through here anyway.
   const deleters =
     writerLogs.ids.length === 0

@@ -9,6 +9,7 @@ import { emptyReplicaMap } from '../../core/clock/replica-map'
 import type { AnyCrdt, State } from '../contract'
 import type { BlankOf } from '../rejectable'
 import { settled } from '../sequences/join'
+import { piecesOf } from '../sequences/pending'
 import { type Run, right } from '../sequences/run'
 import type { Content, Span } from '../sequences/span'
 import { eachSpan, emptyTree } from '../sequences/span-tree'
@@ -43,7 +44,7 @@ function blankSequence(type: AnyCrdt, { root, pending }: SequenceState): Sequenc
       for (const [i, delta] of [...(content ?? [])].entries())
         edits.push({ id: run.id, counter: run.start + offset + i, delta })
   })
-  for (const { id, counter, length, parentId, parentCounter, side } of pending.pieces)
+  for (const { id, counter, length, parentId, parentCounter, side } of piecesOf(pending))
     pieces.push(makePiece<never>(id, counter, length, parentId, parentCounter, side, null))
   const inserted = dotsOfPieces(pending.pieces)
   const patches = edits.sort(compareDots).flatMap(({ id, counter, delta }): Patch[] => {

@@ -9,6 +9,7 @@ import type { AnyCrdt } from '../contract'
 import { showsSameWhole } from '../looks-same'
 import { edit, insertAt } from '../sequences/editor'
 import { isShown, type ListState } from '../sequences/list/list-edit'
+import { piecesOf } from '../sequences/pending'
 import { right } from '../sequences/run'
 import type { Content, Span } from '../sequences/span'
 import { eachSpan } from '../sequences/span-tree'
@@ -35,7 +36,7 @@ function byPosition(type: AnyCrdt, delta: unknown, states: readonly unknown[]): 
   if (!isSequence(type)) return mapParts(type, delta, states, byPosition)
   const [copy, original] = states as [SequenceState, SequenceState]
   const { root, writerLogs, pending, floor, revivals } = delta as SequenceState
-  const pieces = pending.pieces.map(piece => atSamePosition(piece, copy, original))
+  const pieces = piecesOf(pending).map(piece => atSamePosition(piece, copy, original))
   const waiting = makePending(null, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
   const moved = pieces.length === 0 ? delta : settledState(root, writerLogs, waiting, floor, revivals)
   const [after, targets] = [joinDeltas(type, copy, delta) as ListState, shownDots(original)]

@@ -17,6 +17,7 @@ import type { AnyCrdt } from '../contract'
 import { deletionsWithin } from '../sequences/delete-log'
 import { edit, insertAtStart, insertBehind, runsOf } from '../sequences/editor'
 import { heldAt, isShown, type ListState, patchOf } from '../sequences/list/list-edit'
+import { piecesOf } from '../sequences/pending'
 import {
   eachStretchOf,
   holderOf,
@@ -72,9 +73,10 @@ export function rebaseSequence(
   const patches = rebasePatches(pending.patches, versions)
   const revivals = rebaseRevivals(delta.revivals, versions)
   if (patches === undefined || revivals === undefined) return undefined
-  const orphans = pending.pieces.filter(piece => isOrphan(piece, versions))
+  const all = piecesOf(pending)
+  const orphans = all.filter(piece => isOrphan(piece, versions))
   if (patches === pending.patches && revivals === delta.revivals && orphans.length === 0) return delta
-  const pieces = pending.pieces.filter(piece => !orphans.includes(piece))
+  const pieces = all.filter(piece => !orphans.includes(piece))
   const { gone, lost, dropped } = pending
   const isEmpty = isEmptyTree(root) && pieces.length + patches.length + lost.ids.length === 0
   const waiting = isEmpty ? noPending<never>() : makePending(null, pieces, gone, lost, dropped, patches)
@@ -198,7 +200,7 @@ function moveToShown({ id, counter }: Dot, delta: unknown, { item, moved, rebase
 
 function isLogged({ writerLogs }: SequenceState, { id, counter }: Dot): boolean {
   const log = getOf(writerLogs, id)?.deletes
-  return log !== undefined && deletionsWithin(log, counter, counter).next().done !== true
+  return log !== undefined && deletionsWithin(log, counter, counter).length > 0
 }
 
 /** Returns true if a piece hangs on a rejected element that left no tombstone. */

@@ -2,21 +2,20 @@
  * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not list it.
  */
 
-import { type CausalContext, collectDot, contextOfDots, contextsDisjoint } from '../../core/clock/causal-context'
+import { type CausalContext, collectDot, contextOfDots } from '../../core/clock/causal-context'
+import { itemsOf } from '../../core/collections/sorted'
 import type { AnyCrdt } from '../contract'
 import { heldAt, type ListState } from '../sequences/list/list-edit'
+import { overlapping, piecesOf } from '../sequences/pending'
 import type { SequenceState } from '../sequences/state'
-import { dotsOfPieces } from '../sequences/tombstones'
 import { cellOf, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
 
 /** Returns true if an insertion of a delta still waits in the state that has merged it. */
 export function staysWaiting(type: AnyCrdt, delta: unknown, merged: unknown): boolean {
-  return someSequence(
-    type,
-    delta,
-    merged,
-    (own, { pending: { pieces } }) =>
-      pieces.length > 0 && !contextsDisjoint(dotsOfPieces(own.pending.pieces), dotsOfPieces(pieces)),
+  return someSequence(type, delta, merged, (own, { pending: { pieces } }) =>
+    piecesOf(own.pending).some(
+      ({ id, counter, length }) => itemsOf(pieces, overlapping(id, counter, counter + length - 1)).length > 0,
+    ),
   )
 }
 
@@ -24,7 +23,7 @@ export function staysWaiting(type: AnyCrdt, delta: unknown, merged: unknown): bo
 export function neighborsOf(type: AnyCrdt, delta: unknown): CausalContext {
   let dots: ReturnType<typeof collectDot> | undefined
   someSequence(type, delta, type.bottom, ({ pending }) => {
-    for (const { parentId, parentCounter } of pending.pieces)
+    for (const { parentId, parentCounter } of piecesOf(pending))
       if (parentCounter > 0) dots = collectDot(dots, parentId, parentCounter)
     return false
   })

@@ -13,6 +13,7 @@ import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
 import { indexAtPath } from '../cursor'
 import { edit, isFound } from '../editor'
+import { piecesOf } from '../pending'
 import { spanAt } from '../span-tree'
 import { elementsOf, type MovableListState, placeOf, positionOf, slotsOf } from './movable-state'
 
@@ -78,13 +79,18 @@ export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
         else unsorted = unsorted.filter(other => compareDots(other, slot) !== 0)
       }
     })
-    const waiting = slotsOf(a).pending.pieces.length
+    const waiting = slotsOf(a).pending
     const joined = join(a, b, seenByA, seenByB, owner)
     champEach(changed, (_, key) => {
       unsorted = unsorted.concat(hiddenOf(champGet(elementsOf(joined), key)))
     })
     // A compaction can take the parent of a sorted slot away.
-    if (bTreeSize(sorted) === 0 || slotsOf(joined).pending.pieces.length <= waiting)
+    const { pending } = slotsOf(joined)
+    if (
+      bTreeSize(sorted) === 0 ||
+      pending.pieces === waiting.pieces ||
+      piecesOf(pending).length <= piecesOf(waiting).length
+    )
       known.set(joined, { sorted, unsorted })
     return joined
   }

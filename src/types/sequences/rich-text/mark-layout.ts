@@ -1,10 +1,12 @@
 /**
  * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
  */
+
 import { dotText } from '../../../core/clock/dot'
 import { getOf } from '../../../core/clock/replica-map'
 import { type Champ, champGet, champOf, champUpdate } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
+import { countLeading } from '../../../core/collections/search'
 import { isLive } from '../../dot-fun'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
@@ -21,7 +23,7 @@ import {
 } from './boundary-tree'
 import { type Anchor, compareRanks, endedBy, type MarkEntry, type MarkOp, opAt, opsOf } from './mark-op'
 import { type Located, locate } from './mark-range'
-import { countLeading, indexMarks, placesOfMarks } from './mark-walk'
+import { indexMarks, placesOfMarks } from './mark-walk'
 import { type Cached, cached } from './rich-cache'
 import type { RichTextState } from './rich-state'
 

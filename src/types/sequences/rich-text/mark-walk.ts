@@ -4,8 +4,10 @@
  * Anchors are looked up by the dots of each span, so nothing is sorted by position and nothing depends on indices of
  * another version. An operation whose anchors are not both here, in order, covers nothing.
  */
+
 import { dotText } from '../../../core/clock/dot'
 import type { ReplicaId } from '../../../core/clock/replica-id'
+import { countLeading } from '../../../core/collections/search'
 import type { DotEntry } from '../../dot-fun'
 import type { Content, Span } from '../span'
 import { eachSpan, type Node } from '../span-tree'
@@ -60,18 +62,6 @@ function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: num
 }
 
 const none: readonly AnchorRef[] = []
-
-/** Returns how many leading items pass a test that no later item passes. O(log n). */
-export function countLeading<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (passes(items[middle] as Item)) low = middle + 1
-    else high = middle
-  }
-  return low
-}
 
 /** Where operations begin and end: `2i` before the element at place `i`, tombstones counted, `2i + 1` behind it; NaN unknown. */
 export interface MarkPlaces {

@@ -5,14 +5,16 @@
  * stable operation of its name covers wholly never shows again; and an unmark that is older than all that may still come, with
  * no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
  */
+
 import type { CausalContext } from '../../../core/clock/causal-context'
 import { type Dot, dotText } from '../../../core/clock/dot'
 import { champDelete } from '../../../core/collections/champ'
+import { countLeading } from '../../../core/collections/search'
 import type { DotEntry } from '../../dot-fun'
 import { compactSequence } from '../compact'
 import { isSettled } from '../settled'
 import { type MarkOp, type MarkState, opsOf } from './mark-op'
-import { countLeading, type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
+import { type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
 import type { RichKind, RichTextState } from './rich-state'
 
 /** The state without what goes; the same reference when nothing does. O(n + m log m) for m operations. */

@@ -9,6 +9,7 @@
 import { dotText } from '../../../core/clock/dot'
 import { champOf } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
+import { countLeading } from '../../../core/collections/search'
 import type { Restored, Scope } from '../../contract'
 import { isLive } from '../../dot-fun'
 import { dotAtIndex } from '../span-tree'
@@ -29,7 +30,7 @@ import {
   opsOf,
 } from './mark-op'
 import { locate, rangeOf } from './mark-range'
-import { countLeading, indexMarks, placesOfMarks } from './mark-walk'
+import { indexMarks, placesOfMarks } from './mark-walk'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
 

@@ -1,0 +1,14 @@
+/**
+ * Binary search in arrays.
+ */
+
+/** Returns how many leading items pass a test that no later item passes. O(log n). */
+export function countLeading<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
+  let low = 0
+  // Most lists grow at their end, so the search starts there.
+  for (let high = items.length, middle = high - 1; low < high; middle = (low + high) >> 1) {
+    if (passes(items[middle] as Item)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,64 @@
+// Hundreds of changes that wait, so that pieces, deletions and runs of dots fill more than one node or window.
+
+import { createHash } from 'node:crypto'
+import { type AnyCrdt, change, type Delta, decode, diff, emptyDelta, encode, list, merge, replica, text } from 'meldkit'
+import { expect, test } from 'vitest'
+import { seeded, shuffled } from './shuffled'
+
+const Text = text()
+const List = list<number>()
+
+interface Editing {
+  readonly length: number
+  insert(index: number, value: unknown): void
+  delete(index: number): void
+}
+
+/** Three writers take turns. They type, backspace and jump. */
+function history(type: AnyCrdt, value: unknown, jumpEvery: number): Delta<AnyCrdt>[] {
+  const random = seeded(jumpEvery)
+  const deltas: Delta<AnyCrdt>[] = []
+  let version = replica(type, 'alice')
+  let [at, deletes] = [0, false]
+  for (let i = 0; i < 700; i++) {
+    if (i % 280 === 279) version = replica(type, `writer${i}`, version)
+    const [next, delta] = change(type, version, open => {
+      const edit = open as Editing
+      if (random(jumpEvery) === 0) [at, deletes] = [random(edit.length + 1), random(5) < 2]
+      if (deletes && at > 0) edit.delete(--at)
+      else edit.insert(at++, value)
+    })
+    version = next
+    deltas.push(delta)
+  }
+  return deltas
+}
+
+test.each([
+  ['a text with many jumps', Text, 'x', 2],
+  ['a text with few jumps', Text, 'x', 6],
+  ['a list with long runs', List, 1, 150],
+] as const)('%s has the same bytes in whatever order its changes arrive', (_, given, value, jumpEvery) => {
+  const type: AnyCrdt = given
+  const all = history(type, value, jumpEvery)
+  const joined = (deltas: readonly Delta<AnyCrdt>[], start = emptyDelta(type)) =>
+    deltas.reduce((sum, delta) => merge(type, sum, delta), start)
+  const bytes = (delta: Delta<AnyCrdt>): string =>
+    createHash('sha1')
+      .update(encode(type, replica(type, 'reader', delta)))
+      .digest('hex')
+  // Without the first change, the others wait: at first without a tree, and then beside the tree of an unrelated writer.
+  all.splice(400, 0, change(type, replica(type, 'zoe'), edit => (edit as Editing).insert(0, value))[1])
+  const waiting = all.slice(1)
+  const [ordered, whole] = [joined(waiting), bytes(joined(all))]
+  for (const order of [shuffled(waiting), waiting.toReversed()]) {
+    const half = joined(order.slice(0, 350))
+    const most = joined(order.slice(350), half)
+    expect(bytes(most)).toBe(bytes(ordered))
+    expect(bytes(merge(type, half, diff(type, most, half)))).toBe(bytes(ordered))
+    expect(bytes(merge(type, half, joined(order.slice(300))))).toBe(bytes(ordered))
+    expect(bytes(merge(type, most, all[0]!))).toBe(whole)
+    expect(bytes(merge(type, most, joined(all.slice(0, 3))))).toBe(whole)
+    expect(bytes(merge(type, decode(type, encode(type, most)), all[0]!))).toBe(whole)
+  }
+})
