@@ -119,7 +119,7 @@ export default defineConfig({
     sequence: { sequencer: Grouped },
     // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time. Each core has a worker, so
     // helper threads of the garbage collector would only wait for each other.
-    execArgv: ['--max-semi-space-size=64', '--single-threaded-gc'],
+    execArgv: ['--max-semi-space-size=64', '--single-threaded-gc', '--require', here('./scripts/optimize-later.cjs')],
     // The runs of .ci/run share their compiled modules.
     experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
     setupFiles: ['test/setup.ts'],
