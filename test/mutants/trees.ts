@@ -11,7 +11,7 @@ import {
 } from 'meldkit'
 import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/core/collections/champ'
 import { type TreeRules, treeWith } from '../../src/types/sequences/tree/tree'
-import { type Chunk, isWithin, opsOf, type Placed, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
+import { isWithin, type MoveLog, opsOf, type Placed, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
 import { compareOps, type NodeId, type Op, type Place } from '../../src/types/sequences/tree/tree-moves'
 import { makeStep, type Position, positionBetween } from '../../src/types/sequences/tree/tree-position'
 import { movesIn } from '../../src/types/sequences/tree/tree-shape'
@@ -28,16 +28,22 @@ function by(rules: Partial<TreeRules>) {
 }
 
 /** The later move of each node holds, and nodes that go round in a circle are nowhere. */
-function withCircles(log: Chunk | null, gone: readonly Op[], come: readonly Op[]): Chunk | null {
+function withCircles(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
   const ops = kept(log, gone, come)
   let last = emptyChamp<NodeId, Op>() as Placed
   for (const op of ops) last = champUpdate(last, op.node, () => op)
   let placed = last
   for (const { node } of ops) if (isInCircle(last, node)) placed = champUpdate(placed, node, () => undefined)
-  return ops.length === 0 ? null : { older: null, ops, placed }
+  return placing(ops, placed)
 }
 
-function kept(log: Chunk | null, gone: readonly Op[], come: readonly Op[]): readonly Op[] {
+/** The log of some moves, with another result. */
+function placing(ops: readonly Op[], placed: Placed): MoveLog | null {
+  const log = replay(null, [], ops)
+  return log && { ...log, placed }
+}
+
+function kept(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): readonly Op[] {
   const left = opsOf(log).filter(op => !gone.some(other => compareOps(op, other) === 0))
   return [...left, ...come].sort(compareOps)
 }
@@ -52,12 +58,12 @@ function isInCircle(placed: Placed, node: NodeId): boolean {
 }
 
 /** A move that arrives late is done as if it were the latest. */
-function withoutRedo(log: Chunk | null, gone: readonly Op[], come: readonly Op[]): Chunk | null {
-  if (gone.length > 0) return replay(log, gone, come)
+function withoutRedo(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
+  if (gone.length > 0) return replay(null, [], kept(log, gone, come))
   let placed = placedBy(log)
   for (const op of [...come].sort(compareOps))
     if (!isWithin(placed, op.parent, op.node)) placed = champUpdate(placed, op.node, () => op)
-  return come.length === 0 ? log : { older: log, ops: come, placed }
+  return come.length === 0 ? log : placing(kept(log, gone, come), placed)
 }
 
 /** A number between those of the neighbours; the writer decides where they are equal. */

@@ -1,17 +1,17 @@
-// The log of a tree: checkpoints change nothing but the cost, and the cost of late moves.
+// The log of a tree: replaying only the affected moves gives the result of replaying all.
 
 import fc from 'fast-check'
 import { change, merge, type Replica, replica, type TreeNode, tree, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { treeWith } from '../../src/types/sequences/tree/tree'
-import { chunkLength, isWithin, opsOf, placedBy, placeOf, replay } from '../../src/types/sequences/tree/tree-log'
+import { isWithin, opsOf, placedBy, placeOf, replay } from '../../src/types/sequences/tree/tree-log'
 import { compareOps, type Op } from '../../src/types/sequences/tree/tree-moves'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
-const nodes = ['1@a', '2@a', '3@a', '4@a']
+const nodes = ['1@a', '2@a', '3@a', '4@a', '5@a', '6@a', '7@a']
 
-/** Moves of four nodes, each with its number as its stamp, so that all differ. */
+/** Moves of a few nodes, each with its number as its stamp, so that all differ. */
 const places = fc.constantFrom<string | null | false>(...nodes, null, false)
 const moves = fc.array(fc.tuple(fc.constantFrom(...nodes), places), { maxLength: 90 })
 const opsFrom = (of: readonly (readonly [string, string | null | false])[]): Op[] =>
@@ -28,22 +28,26 @@ function naive(ops: readonly Op[]): Readonly<Record<string, unknown>> {
   return Object.fromEntries(nodes.map(node => [node, parents.get(node) ?? (parents.has(node) ? null : false)]))
 }
 
-test('moves that come and go in any order, by any length of chunks, place nodes as if all were sorted first', () => {
+test('moves that come and go in any order, in batches of any size, place nodes as if all were sorted first', () => {
   fc.assert(
-    fc.property(moves, fc.nat(1000), fc.constantFrom(1, 2, 3, 7, chunkLength, 1000), (of, shuffle, length) => {
+    fc.property(moves, fc.nat(1000), fc.constantFrom(1, 2, 3, 7, 1000), (of, shuffle, length) => {
       const ops = opsFrom(of)
       const order = [...ops].sort((a, b) => ((a.counter * 7919 + shuffle) % 101) - ((b.counter * 7919 + shuffle) % 101))
       let log = replay(null, [], [])
-      for (let i = 0; i < order.length; i += 3) log = replay(log, [], order.slice(i, i + 3), length)
+      const placesIn = () => Object.fromEntries(nodes.map(node => [node, placeOf(placedBy(log), node)]))
+      for (let i = 0; i < order.length; i += length) {
+        log = replay(log, [], order.slice(i, i + length))
+        expect(placesIn()).toEqual(naive(order.slice(0, i + length)))
+      }
       const gone = order.filter((_, i) => i % 5 === 0)
       for (const [some, left] of [
         [[], ops],
         [gone, ops.filter(op => !gone.includes(op))],
       ] as const) {
-        log = replay(log, some, [], length)
+        for (let i = 0; i < some.length; i += length) log = replay(log, some.slice(i, i + length), [])
         expect(opsOf(log)).toEqual(left)
         const placed = placedBy(log)
-        expect(Object.fromEntries(nodes.map(node => [node, placeOf(placed, node)]))).toEqual(naive(left))
+        expect(placesIn()).toEqual(naive(left))
         for (const node of nodes) expect(isWithin(placed, placeOf(placed, node), node)).toBe(false)
       }
     }),
@@ -54,11 +58,10 @@ test('moves that come and go in any order, by any length of chunks, place nodes 
 const Sparse = tree()
 type Version = Replica<typeof Sparse>
 
-test('checkpoints at every move, or at none, give the same trees', () => {
-  const dense = treeWith(null, { replay: (log, gone, come) => replay(log, gone, come, 1), between: positionBetween })
+test('two sides that move the same nodes get the tree that a replay from the start gives', () => {
   const [west, east] = twoSides(100)
   const both = merge(Sparse, west, east)
-  expect(JSON.stringify(dense.view(both.state))).toBe(JSON.stringify(view(Sparse, both)))
+  expect(JSON.stringify(view(Sparse, both))).toBe(JSON.stringify(tree().view(both.state)))
 })
 
 /** Two replicas that have made `count` moves each of the same nodes at the same time. */

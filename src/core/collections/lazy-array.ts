@@ -1,9 +1,9 @@
 /**
  * A readonly array that is made in O(1): entries are looked up one by one, until somebody wants all of them.
  *
- * To everybody else it is a frozen array, and `Array.isArray` says so. Its length and single entries are read from a
- * source; whatever needs more, a method, a loop, a spread, JSON, fills it once. Left out: what cannot be done to a
- * Proxy, which is `structuredClone`.
+ * To everybody else it is a frozen array, and `Array.isArray` says so. Its length, single entries, short slices, and searches and
+ * loops that stop early read from a source. Whatever needs more fills it once. Left out: what cannot be done to a Proxy, which is
+ * `structuredClone`.
  */
 
 /** Where the entries come from. */
@@ -49,13 +49,15 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
     })
     return Object.freeze(items) as Items
   },
-  get(items, key) {
+  get(items, key, array: Items) {
     const { source } = this
     if (source !== null && typeof key === 'string') {
       if (key === 'length') return source.length
       const index = indexOf(key)
       if (index >= 0) return index < source.length ? source.at(index) : undefined
     }
+    if (source !== null && source.length >= share && Object.hasOwn(partial, key))
+      return (partial[key] as Method).bind(readingOf(array, source, () => this.full(items)))
     if (key === 'constructor' || !(key in items)) return Reflect.get(items, key)
     const value: unknown = Reflect.get(this.full(items), key)
     // Methods go through the array itself, which is faster by far.
@@ -83,6 +85,112 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
   defineProperty: () => false,
   deleteProperty: () => false,
   setPrototypeOf: () => false,
+}
+
+/** A method reads at most one in this many entries singly. Filling the array is cheaper than reading more. */
+const share = 16
+
+/** What one method reads through. */
+interface Reading {
+  readonly array: Items
+  readonly length: number
+  at(index: number): unknown
+}
+
+function readingOf(array: Items, source: ArraySource<unknown>, fill: () => Items): Reading {
+  const { length } = source
+  let left = length / share
+  let all: Items | undefined
+  return {
+    array,
+    length,
+    at(index) {
+      if (left-- > 0) return source.at(index)
+      all ??= fill()
+      return all[index]
+    },
+  }
+}
+
+type Method = (this: Reading, ...args: never[]) => unknown
+type Test = (item: unknown, index: number, array: Items) => unknown
+
+/** The array methods that may need only some entries. */
+const partial: Readonly<Record<PropertyKey, Method>> = {
+  at(index: number) {
+    const at = position(this, index)
+    return at >= 0 && at < this.length ? this.at(at) : undefined
+  },
+  slice(start = 0, end = Number.POSITIVE_INFINITY) {
+    const part: Items = []
+    const to = Math.min(position(this, end), this.length)
+    for (let i = Math.max(position(this, start), 0); i < to; i++) part.push(this.at(i))
+    return part
+  },
+  find(test: Test, self: unknown) {
+    return search(this, 0, 1, test, self)[1]
+  },
+  findIndex(test: Test, self: unknown) {
+    return search(this, 0, 1, test, self)[0]
+  },
+  findLast(test: Test, self: unknown) {
+    return search(this, this.length, -1, test, self)[1]
+  },
+  findLastIndex(test: Test, self: unknown) {
+    return search(this, this.length, -1, test, self)[0]
+  },
+  some(test: Test, self: unknown) {
+    return search(this, 0, 1, test, self)[0] >= 0
+  },
+  every(test: Test, self: unknown) {
+    return search(this, 0, 1, (item, i, array) => !test.call(self, item, i, array))[0] < 0
+  },
+  includes(value: unknown, from = 0) {
+    return search(this, from, 1, item => item === value || Object.is(item, value))[0] >= 0
+  },
+  indexOf(value: unknown, from = 0) {
+    return search(this, from, 1, item => item === value)[0]
+  },
+  lastIndexOf(value: unknown, ...from: number[]) {
+    return search(this, from.length > 0 ? (from[0] as number) : this.length, -1, item => item === value)[0]
+  },
+  keys() {
+    return iterator(this, i => i)
+  },
+  entries() {
+    return iterator(this, i => [i, this.at(i)])
+  },
+  values,
+  [Symbol.iterator]: values,
+}
+
+function values(this: Reading): unknown {
+  return iterator(this, this.at)
+}
+
+/** Converts an index as array methods do: to an integer, counted from the end if it is negative. */
+function position({ length }: Reading, index: number): number {
+  const whole = Math.trunc(index) || 0
+  return whole < 0 ? whole + length : whole
+}
+
+/** Returns the index and the value of the first match in a direction, or `[-1]`. */
+function search(of: Reading, from: number, step: 1 | -1, test: Test, self?: unknown): readonly [number, unknown?] {
+  const start = position(of, from)
+  for (let i = step > 0 ? Math.max(start, 0) : Math.min(start, of.length - 1); i >= 0 && i < of.length; i += step) {
+    const item = of.at(i)
+    if (test.call(self, item, i, of.array)) return [i, item]
+  }
+  return [-1]
+}
+
+/** Not a generator, which is slower, and which a `break` would close. */
+function iterator({ length }: Reading, valueAt: (index: number) => unknown): unknown {
+  let index = 0
+  return {
+    __proto__: Object.getPrototypeOf([].values()) as object,
+    next: () => (index < length ? { value: valueAt(index++), done: false } : { value: undefined, done: true }),
+  }
 }
 
 /** The index that a property name means, or -1. */

@@ -4,7 +4,8 @@
 import { memoByIdentity } from '../../../core/base/memo'
 import { lazyArray } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
-import { eachSpan, type Node, pathIn, seekIndex, spanAt } from '../span-tree'
+import type { Span } from '../span'
+import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
 
 /** The contents of a list's elements. */
 export type Items = readonly unknown[]
@@ -14,6 +15,12 @@ export function heldAtIndex(root: Node<Items>, index: number): unknown {
   const path = pathIn(root, null)
   seekIndex(path, index)
   return (spanAt(path).content as Items)[path.within]
+}
+
+/** Visits the spans that show, in order. Skips subtrees of tombstones, so a short list with a long past is cheap. */
+export function eachLiveSpan(node: Node<Items>, visit: (span: Span<Items>) => void): void {
+  for (const kid of node.kids) if (kid.visible > 0) eachLiveSpan(kid, visit)
+  for (const span of node.spans) if (span.isLive) visit(span)
 }
 
 /**
@@ -29,10 +36,7 @@ export function listView(
     lazyArray<unknown>({
       length: root.visible,
       at: index => itemOf(heldAtIndex(root, index)),
-      chunks: visit =>
-        eachSpan(root, ({ isLive, content }) => {
-          if (isLive) visit(itemsOf(content as Items))
-        }),
+      chunks: visit => eachLiveSpan(root, ({ content }) => visit(itemsOf(content as Items))),
     }),
   )
 }

@@ -40,10 +40,11 @@ export function keyAt(state: MovableListState, index: number): string {
   return keyOfSlot((spanAt(path).content as readonly unknown[])[path.within], dotAtPath(path))
 }
 
-/** The keys of `count` elements from an index on. O(log n) for one, else O(n). */
+/** The keys of `count` elements from an index on. O(count · log n), and at most O(n). */
 export function keysAt(scope: Scope<MovableListState>, index: number, count: number): string[] {
-  if (count === 1) return [keyAt(scope.peek(), index)]
-  return count === 0 ? [] : keysInOrder(scope.read()).slice(index, index + count)
+  const state = scope.peek()
+  if (count > 8 + slotsOf(state).root.visible / 4) return keysInOrder(state).slice(index, index + count)
+  return Array.from({ length: count }, (_, i) => keyAt(state, index + i))
 }
 
 /** The key of the element behind which something gets an index; undefined for the start. */

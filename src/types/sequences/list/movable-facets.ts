@@ -10,7 +10,8 @@ import { checkItem, reconcilePart, refuse, storedValue } from '../../plain'
 import { isPresent, marksOf } from '../../row-marks'
 import { longestIncreasing } from '../longest-increasing'
 import { originsOf } from './list-origins'
-import { deleteKeys, heldScope, insertBehindKey, type MovableScope, moveBehindKey } from './movable-edit'
+import { deleteKeys, heldScope, insertBehindKey, keyAt, type MovableScope, moveBehindKey } from './movable-edit'
+import { lengthOf } from './movable-index'
 import { elementsOf, keysInOrder, type MovableListState, type MovableParts, placeOf, positionOf } from './movable-state'
 import { undoMovable } from './movable-undo'
 
@@ -38,8 +39,8 @@ export function movableFacets(
       ),
     why: state => whyMovable(facets, state),
     part(state, step) {
-      const key = typeof step === 'number' ? keysInOrder(state)[step] : undefined
-      return key === undefined ? undefined : [parts.child, champGet(elementsOf(state), key)?.[2]]
+      if (typeof step !== 'number' || !Number.isInteger(step) || step < 0 || step >= lengthOf(state)) return undefined
+      return [parts.child, champGet(elementsOf(state), keyAt(state, step))?.[2]]
     },
   }
 }

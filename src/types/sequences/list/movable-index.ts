@@ -1,21 +1,21 @@
 /**
  * Converts between the indices of a movable list's elements and those of its slots, some of which are hidden.
  *
- * The hidden slots of a state are cached in list order and handed on with each delta. A conversion is O(log h · log n) for h of them.
+ * The hidden slots of a state are cached in list order and handed on with each join. A conversion is O(log h · log n) for h of them.
  */
 
 import { compareDots, type Dot } from '../../../core/clock/dot'
 import { type BTree, bTree, bTreeGet, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect } from '../../../core/collections/b-tree-search'
-import { champEach, champGet } from '../../../core/collections/champ'
-import { touchesOnlyNamed } from '../../contract'
+import { champEach } from '../../../core/collections/champ'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
 import { indexAtPath } from '../cursor'
 import { edit, isFound } from '../editor'
-import { piecesOf } from '../pending'
 import { spanAt } from '../span-tree'
-import { elementsOf, type MovableListState, placeOf, positionOf, slotsOf } from './movable-state'
+import { elementsOf, type MovableListState, placeOf, positionOf, type Slots, slotsOf } from './movable-state'
 
 type Sorted = BTree<Dot, null>
 
@@ -28,8 +28,8 @@ interface Hidden {
 const known = /* @__PURE__ */ new WeakMap<MovableListState, Hidden>()
 const none: Sorted = /* @__PURE__ */ bTree<Dot, null>({ zero: null, of: () => null, plus: () => null })
 
-/** Beyond this many changed elements or unsorted slots, the next edit looks at all elements again. */
-const carriedMax = 64
+/** Beyond this many unsorted slots, a join sorts them in. If as many still wait, the next edit looks at all elements again. */
+const unsortedMax = 64
 
 /** Returns the index of a slot among all that stand, or -1. */
 export function slotIndex(state: MovableListState, slot: Dot): number {
@@ -65,35 +65,32 @@ function hiddenSlots(state: MovableListState): Sorted {
 export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
   return (a, b, seenByA, seenByB, owner) => {
     const found = known.get(a)
-    const changed = elementsOf(b)
-    const isDelta = touchesOnlyNamed(seenByB) && seenByA.names !== true
-    if (found === undefined || !isDelta || changed.size + found.unsorted.length > carriedMax)
-      return join(a, b, seenByA, seenByB, owner)
-    let { sorted, unsorted } = found
-    // Before the join, which may delete slots in place.
-    champEach(changed, (_, key) => {
-      for (const slot of hiddenOf(champGet(elementsOf(a), key))) {
-        const at = countBefore(a, sorted, slotIndex(a, slot))
+    if (found === undefined) return join(a, b, seenByA, seenByB, owner)
+    let { sorted } = found
+    // Sorted slots are looked up in `a` afterwards, so it must not be changed in place.
+    const joined = join(a, b, seenByA, seenByB, bTreeSize(sorted) === 0 ? owner : null)
+    if (bTreeSize(sorted) > 0 && losesParents(slotsOf(a), slotsOf(joined))) return joined
+    let unsorted = found.unsorted
+    const added: Dot[] = []
+    eachDifference(elementsOf(a), elementsOf(joined), (_, old, now) => {
+      for (const slot of hiddenOf(old)) {
+        const at = bTreeSize(sorted) === 0 ? 0 : countBefore(a, sorted, slotIndex(a, slot))
         const there = bTreeGet(sorted, at)
         if (there && compareDots(there, slot) === 0) sorted = bTreeRemove(sorted, at)
         else unsorted = unsorted.filter(other => compareDots(other, slot) !== 0)
       }
+      added.push(...hiddenOf(now))
     })
-    const waiting = slotsOf(a).pending
-    const joined = join(a, b, seenByA, seenByB, owner)
-    champEach(changed, (_, key) => {
-      unsorted = unsorted.concat(hiddenOf(champGet(elementsOf(joined), key)))
-    })
-    // A compaction can take the parent of a sorted slot away.
-    const { pending } = slotsOf(joined)
-    if (
-      bTreeSize(sorted) === 0 ||
-      pending.pieces === waiting.pieces ||
-      piecesOf(pending).length <= piecesOf(waiting).length
-    )
-      known.set(joined, { sorted, unsorted })
+    if (unsorted.length > unsortedMax) return joined
+    known.set(joined, { sorted, unsorted: unsorted.concat(added) })
+    if (unsorted.length + added.length > unsortedMax) hiddenSlots(joined)
     return joined
   }
+}
+
+/** Returns true if slots that were placed are pending again, because a compaction has taken their parent away. */
+function losesParents(before: Slots, after: Slots): boolean {
+  return unsharedItems(before.pending.pieces, after.pending.pieces).some(piece => isFound(edit(before, null), piece))
 }
 
 /** Returns how many elements show. */

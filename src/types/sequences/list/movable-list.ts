@@ -2,10 +2,8 @@
  * A list whose elements can be moved. A move keeps the element's identity, and so its concurrent edits.
  */
 
-import { memoByIdentity } from '../../../core/base/memo'
 import { checkValue } from '../../../core/codec/check-value'
 import type { Json } from '../../../core/codec/value'
-import { champGet } from '../../../core/collections/champ'
 import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,
@@ -31,7 +29,8 @@ import {
 } from './movable-edit'
 import { movableFacets } from './movable-facets'
 import { indexedJoin, lengthOf } from './movable-index'
-import { elementsOf, keysInOrder, type MovableListState, movableParts } from './movable-state'
+import { type MovableListState, movableParts } from './movable-state'
+import { movableView } from './movable-view'
 
 /** The edit methods that all movable lists have. */
 export interface MovableEdit {
@@ -116,12 +115,15 @@ function descriptorOf(
   rule?: ConflictRule,
 ) {
   const parts = movableParts(child, rule)
-  const view = memoByIdentity((state: MovableListState): readonly unknown[] =>
-    Object.freeze(keysInOrder(state).map(key => child.view(champGet(elementsOf(state), key)?.[2]) as unknown)),
-  )
+  const { view, link } = movableView(child)
+  const join = indexedJoin(parts.whole.join)
   return {
     ...parts.whole,
-    join: indexedJoin(parts.whole.join),
+    join(...args: Parameters<typeof join>): MovableListState {
+      const joined = join(...args)
+      link(args[0], joined)
+      return joined
+    },
     tag: 'movableList',
     version: 1,
     kind: 'causal',

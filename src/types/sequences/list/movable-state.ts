@@ -20,9 +20,9 @@ import { valueContent } from '../content'
 import { edit, finish } from '../editor'
 import { type SequenceParts, sequenceParts } from '../sequence-parts'
 import { isSettled } from '../settled'
-import { eachSpan } from '../span-tree'
 import type { SequenceState } from '../state'
 import { markAllDeleted } from '../tombstones'
+import { eachLiveSpan } from './list-view'
 
 /** For each slot the key of its element; empty where it is the slot that the element was inserted with, whose dot is the key. */
 export type Slots = SequenceState<readonly unknown[]>
@@ -100,8 +100,8 @@ export function keyOfSlot(held: unknown, slot: Dot): string {
 export function keysInOrder(state: MovableListState): string[] {
   const elements = elementsOf(state)
   const keys: string[] = []
-  eachSpan(slotsOf(state).root, ({ run, offset, length, isLive, content }) => {
-    if (!isLive || content === null) return
+  eachLiveSpan(slotsOf(state).root, ({ run, offset, length, content }) => {
+    if (content === null) return
     for (let i = 0; i < length; i++) {
       const counter = run.start + offset + i
       const key = keyOfSlot(content[i], { id: run.id, counter })

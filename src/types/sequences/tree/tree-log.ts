@@ -1,54 +1,81 @@
 /**
- * The moves of a tree in the order in which they take effect, as a persistent list of chunks with a checkpoint each.
+ * The moves of a tree, kept for each node in the order in which they take effect.
  *
- * A move takes effect unless it would put a node below itself, which only the moves before it decide. So a late move asks
- * for all later ones to be done again: the list goes back to the checkpoint before it, and on from there. Versions share
- * chunks, and checkpoints share all that lies between them; nothing needs to be undone.
+ * A move takes effect unless it would put a node below itself, which only earlier moves of the new parent and its ancestors decide.
+ * So a late move can change the outcome only for nodes that are above its node at some later time. Only their moves are replayed.
  *
- * Source: Kleppmann, Mulligan, Gomes & Beresford (IEEE TPDS 2021), section 3. We differ in keeping checkpoints of a persistent
- * map where they keep, for each move, what undoes it.
+ * Source: Kleppmann, Mulligan, Gomes & Beresford (IEEE TPDS 2021), section 3. They undo and redo all later moves.
  */
-import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
+import { type Champ, champEach, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { compareOps, type NodeId, type Op, type Place } from './tree-moves'
 
-/** The newest moves, behind older ones. */
-export interface Chunk {
-  readonly older: Chunk | null
-  readonly ops: readonly Op[]
-  /** For each node the move that put it where it is, after all of these. */
+/** All moves of a tree, and their result. */
+export interface MoveLog {
+  readonly histories: Champ<NodeId, History>
   readonly placed: Placed
+  /** No move of the log comes after this one. */
+  readonly last: Op
+}
+
+/** The moves of one node, newest first. */
+interface History {
+  readonly op: Op
+  /** The move that holds after `op`: an older one, or none, if `op` was skipped. */
+  readonly holding: Op | undefined
+  readonly older: History | undefined
 }
 
 /** By node, the move that put it where it is. */
 export type Placed = Champ<NodeId, Op>
 
-/** A checkpoint every 32 moves: that many are done again at most besides those behind a late one. */
-export const chunkLength = 32
-
 /**
- * The log with some moves more and some fewer. O((k + l) log n) for k moves that differ and l behind the first of them,
- * and the depths at which they put nodes.
- *
- * @param length of chunks, for tests: the result places all nodes alike, whatever it is.
+ * Returns the log without the moves `gone` and with the moves `come`. O((k + l) d log n) at depth d, for k moves that differ and l
+ * later moves of their nodes and of the ancestors of those.
  */
-export function replay(
-  log: Chunk | null,
-  gone: readonly Op[],
-  come: readonly Op[],
-  length: number = chunkLength,
-): Chunk | null {
-  if (gone.length === 0 && come.length === 0) return log
-  const less = [...gone].sort(compareOps)
-  const more = [...come].sort(compareOps)
-  const first = [less[0], more[0]].reduce((a, b) => (b === undefined || (a && compareOps(a, b) < 0) ? a : b)) as Op
-  let base = log
-  const passed: (readonly Op[])[] = []
-  while (base !== null && compareOps(base.ops[base.ops.length - 1] as Op, first) >= 0) {
-    passed.push(base.ops)
-    base = base.older
+export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
+  const changed = gone.concat(come)
+  if (changed.length === 0) return log
+  const first = changed.reduce((a, b) => (compareOps(a, b) < 0 ? a : b))
+  let histories = log?.histories ?? emptyChamp<NodeId, History>()
+  let placed = placedBy(log)
+  const owner = {}
+  const put = (node: NodeId, history: History | undefined): void => {
+    histories = champUpdate(histories, node, () => history, owner)
+    placed = champUpdate(placed, node, () => history?.holding, owner)
   }
-  const again = merged(passed.reverse().flat(), less, more)
-  return extended(base, again, length)
+  const ops = come.slice()
+  if (log !== null && compareOps(first, log.last) <= 0) {
+    // Rewinds the changed nodes, and every node that is above one of them from `first` on. The loop also visits what it adds.
+    const affected = new Set<Place>(changed.flatMap(op => [op.node, op.parent]))
+    for (const node of affected) {
+      if (typeof node !== 'string') continue
+      const newest = champGet(histories, node)
+      let history = newest
+      for (; history !== undefined && compareOps(history.op, first) >= 0; history = history.older) {
+        ops.push(history.op)
+        affected.add(history.op.parent)
+      }
+      affected.add(history?.holding?.parent ?? null)
+      if (history !== newest) put(node, history)
+    }
+  }
+  const removed = gone.slice().sort(inOrder)
+  let last = log?.last ?? first
+  let next = 0
+  for (const op of ops.sort(inOrder)) {
+    if (next < removed.length && inOrder(removed[next] as Op, op) === 0) next++
+    else {
+      const older = champGet(histories, op.node)
+      put(op.node, { op, holding: isWithin(placed, op.parent, op.node) ? older?.holding : op, older })
+      if (compareOps(op, last) > 0) last = op
+    }
+  }
+  return histories.size === 0 ? null : { histories, placed, last }
+}
+
+/** Only a faulty peer moves two nodes with one dot. All replicas must still agree on the order. */
+function inOrder(a: Op, b: Op): number {
+  return compareOps(a, b) || (a.node < b.node ? -1 : a.node > b.node ? 1 : 0)
 }
 
 /** Whether a node is `above` or stands somewhere below it. O(depth). */
@@ -74,51 +101,16 @@ export function isShown(placed: Placed, place: Place): boolean {
   return at === null
 }
 
-/** All moves, in their order. O(n). */
-export function opsOf(log: Chunk | null): Op[] {
-  const chunks: (readonly Op[])[] = []
-  for (let at = log; at !== null; at = at.older) chunks.push(at.ops)
-  return chunks.reverse().flat()
+/** All moves, in their order. O(n log n). */
+export function opsOf(log: MoveLog | null): Op[] {
+  const ops: Op[] = []
+  champEach(log?.histories ?? emptyChamp<NodeId, History>(), newest => {
+    for (let at: History | undefined = newest; at !== undefined; at = at.older) ops.push(at.op)
+  })
+  return ops.sort(inOrder)
 }
 
 /** The placement of a log. */
-export function placedBy(log: Chunk | null): Placed {
+export function placedBy(log: MoveLog | null): Placed {
   return log === null ? emptyChamp() : log.placed
-}
-
-/** Three ascending lists as one: the first without what is in the second, with what is in the third. */
-function merged(ops: readonly Op[], less: readonly Op[], more: readonly Op[]): Op[] {
-  const out: Op[] = []
-  let i = 0
-  let j = 0
-  for (const op of ops) {
-    while (j < more.length && compareOps(more[j] as Op, op) < 0) out.push(more[j++] as Op)
-    if (i < less.length && compareOps(less[i] as Op, op) === 0) i++
-    else out.push(op)
-  }
-  for (; j < more.length; j++) out.push(more[j] as Op)
-  return out
-}
-
-/** The log with moves that come after all of it. */
-function extended(log: Chunk | null, ops: readonly Op[], length: number): Chunk | null {
-  const isOpen = log !== null && log.ops.length < length
-  let older = isOpen ? log.older : log
-  let chunk = isOpen ? log.ops.slice() : []
-  let placed = placedBy(log)
-  let owner = {}
-  for (const op of ops) {
-    placed = place(placed, op, owner)
-    chunk.push(op)
-    if (chunk.length < length) continue
-    older = { older, ops: chunk, placed }
-    chunk = []
-    owner = {}
-  }
-  return chunk.length === 0 ? older : { older, ops: chunk, placed }
-}
-
-/** Does one move, unless it would put a node below itself. */
-function place(placed: Placed, op: Op, owner: object): Placed {
-  return isWithin(placed, op.parent, op.node) ? placed : champUpdate(placed, op.node, () => op, owner)
 }

@@ -10,7 +10,7 @@ import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/col
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { DotMap } from '../../dot-map'
 import type { ProductState } from '../../product'
-import { type Chunk, isShown, type Placed, placedBy } from './tree-log'
+import { isShown, type MoveLog, type Placed, placedBy } from './tree-log'
 import { compareMoves, countingMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
 import { comparePositions } from './tree-position'
 
@@ -29,7 +29,7 @@ export type Children = Champ<NodeId | null, Row>
 /** What the moves of a state come to. */
 export interface Shape {
   readonly state: TreeState
-  readonly log: Chunk | null
+  readonly log: MoveLog | null
   readonly placed: Placed
   readonly children: Children
   /** The shape from which it was computed, as far as that is of use to views. */
@@ -45,7 +45,7 @@ export interface Shapes {
 }
 
 /** How a log takes up and loses moves. */
-export type Replay = (log: Chunk | null, gone: readonly Op[], come: readonly Op[]) => Chunk | null
+export type Replay = (log: MoveLog | null, gone: readonly Op[], come: readonly Op[]) => MoveLog | null
 
 // All that rows sum up is how many nodes there are, which trees count by themselves.
 const noOne: Row = /* @__PURE__ */ bTree<Op, null>({ zero: null, of: () => null, plus: () => null })
@@ -56,7 +56,7 @@ export function movesIn(slot: TreeSlot | undefined): Moves {
 }
 
 /** The row below a place. */
-export function rowOf({ children }: Shape, place: NodeId | null): Row {
+export function rowOf({ children }: Pick<Shape, 'children'>, place: NodeId | null): Row {
   return champGet(children, place) ?? noOne
 }
 

@@ -2,12 +2,25 @@
  * What an application reads of a tree: frozen objects, of which those that differ from the version before are made anew,
  * with all above them.
  */
+import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
+import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import type { AnyCausalCrdt } from '../../contract'
 import { type Placed, placeOf } from './tree-log'
 import type { NodeId, Op, Place } from './tree-moves'
-import { childrenOf, makeShapes, type Replay, type Shape, type Shapes, shows, type TreeState } from './tree-shape'
+import {
+  type Children,
+  childrenOf,
+  indexIn,
+  makeShapes,
+  type Replay,
+  rowOf,
+  type Shape,
+  type Shapes,
+  shows,
+  type TreeState,
+} from './tree-shape'
 
 /** A node in the value of a tree. */
 export interface TreeNode<Value> {
@@ -31,11 +44,13 @@ export interface TreeView<Value> {
 interface Seen {
   readonly state: TreeState
   readonly placed: Placed
+  readonly children: Children
   readonly nodes: Nodes
   readonly view: TreeView<unknown>
 }
 
 type Nodes = Champ<NodeId, TreeNode<unknown>>
+type Siblings = readonly TreeNode<unknown>[]
 
 /** The shapes and views of one descriptor's states; views hand their nodes on along the shapes. */
 export function makeView(
@@ -50,9 +65,10 @@ export function makeView(
     const slot = champGet(state, node)
     return child === null ? null : slot === undefined ? child.bottom : slot[1]
   }
-  const nodeOf = (op: Op, value: unknown, children: readonly TreeNode<unknown>[]): TreeNode<unknown> => {
+  const nodeOf = (op: Op, value: unknown, children: Siblings, were: Siblings): TreeNode<unknown> => {
     const last = made.get(op)
-    if (last !== undefined && last.value === value && sameItems(last.children, children)) return last
+    if (last !== undefined && last.value === value)
+      if (last.children === were ? children === were : sameItems(last.children, children)) return last
     const place = op.parent === false ? null : op.parent
     const node = Object.freeze({ id: op.node, parent: place, value, children: Object.freeze(children) })
     made.set(op, node)
@@ -63,24 +79,19 @@ export function makeView(
     const { state, placed } = shape
     const owner = {}
     let nodes: Nodes = last?.nodes ?? emptyChamp()
-    const { order, touched } = changedNodes(shape, last, contentOf)
-    const childrenIn = (place: NodeId | null, were: readonly TreeNode<unknown>[]) =>
-      nodesOf(nodes, childrenOf(shape, place), were, touched)
+    const { order, below } = changedNodes(shape, last, contentOf)
+    const childrenIn = (place: NodeId | null, were: Siblings): Siblings =>
+      siblingsOf(shape, nodes, last, place, were, below.get(place) ?? [])
     for (const node of order) {
       const op = champGet(placed, node)
+      const were = champGet(nodes, node)?.children ?? []
       const next =
-        op === undefined
-          ? undefined
-          : nodeOf(
-              op,
-              child === null ? null : child.view(contentOf(state, node)),
-              childrenIn(node, champGet(nodes, node)?.children ?? []),
-            )
+        op && nodeOf(op, child === null ? null : child.view(contentOf(state, node)), childrenIn(node, were), were)
       nodes = champUpdate(nodes, node, () => next, owner)
     }
     const roots = childrenIn(null, last?.view.roots ?? [])
-    const view = last !== null && sameItems(last.view.roots, roots) ? last.view : viewOf(placed, nodes, roots)
-    return { state, placed, nodes, view }
+    const view = roots === last?.view.roots ? last.view : viewOf(placed, nodes, roots)
+    return { state, placed, children: shape.children, nodes, view }
   }
   return {
     shapes,
@@ -102,12 +113,12 @@ function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[
   )
 }
 
-/** The nodes that differ from those of `last` or stand above such, children before their parents. */
+/** The nodes that differ from those of `last` or stand above such, children before their parents. `below` has them by old and new parent. */
 function changedNodes(
   shape: Shape,
   last: Seen | null,
   contentOf: (state: TreeState, node: NodeId) => unknown,
-): { readonly order: readonly NodeId[]; readonly touched: ReadonlySet<NodeId> } {
+): { readonly order: readonly NodeId[]; readonly below: ReadonlyMap<Place, readonly NodeId[]> } {
   const { placed, state } = shape
   const touched = new Set<NodeId>()
   const gone: NodeId[] = []
@@ -127,29 +138,41 @@ function changedNodes(
   eachDifference(before, state, node => {
     if (contentOf(before, node) !== contentOf(state, node)) touch(node)
   })
+  const below = new Map<Place, NodeId[]>()
+  for (const node of [...touched, ...gone])
+    for (const place of new Set([placeOf(placed, node), last !== null && placeOf(last.placed, node)]))
+      if (below.get(place)?.push(node) === undefined) below.set(place, [node])
   // All above a touched node are touched, so the way down from the tops leads to each of them.
   const order: NodeId[] = []
   for (const node of touched) if (!touched.has(placeOf(placed, node) as NodeId)) order.push(node)
-  for (let i = 0; i < order.length; i++)
-    for (const { node } of childrenOf(shape, order[i] as NodeId)) if (touched.has(node)) order.push(node)
-  return { order: [...order.reverse(), ...gone], touched }
+  for (const parent of order)
+    for (const node of below.get(parent) ?? []) if (placeOf(placed, node) === parent) order.push(node)
+  return { order: [...order.reverse(), ...gone], below }
 }
 
-/** The nodes of a row; those that stood there before, in the same order, need not be looked up. */
-function nodesOf(
+/** Returns the nodes below a place. That is `were`, the array of the last view, unless one of them differs. */
+function siblingsOf(
+  shape: Shape,
   nodes: Nodes,
-  row: readonly Op[],
-  were: readonly TreeNode<unknown>[],
-  touched: ReadonlySet<NodeId>,
-): readonly TreeNode<unknown>[] {
-  let next = 0
-  return row.map(({ node }) => {
-    if (were[next]?.id !== node && were[next + 1]?.id === node) next++
-    const known = were[next]
-    if (known?.id !== node) return champGet(nodes, node) as TreeNode<unknown>
-    next++
-    return touched.has(node) ? (champGet(nodes, node) as TreeNode<unknown>) : known
-  })
+  last: Seen | null,
+  place: NodeId | null,
+  were: Siblings,
+  changed: readonly NodeId[],
+): Siblings {
+  const nodeAt = (node: NodeId) => champGet(nodes, node) as TreeNode<unknown>
+  // The children of a node can arrive before it, and then no array holds them.
+  if (last === null || bTreeSize(rowOf(last, place)) !== were.length || !isWorthPatching(were, changed.length)) {
+    const all = childrenOf(shape, place).map(({ node }) => nodeAt(node))
+    return sameItems(were, all) ? were : all
+  }
+  const indexOf = (of: Shape | Seen, node: NodeId): number => {
+    const op = champGet(of.placed, node)
+    return op?.parent === place ? indexIn(rowOf(of, place), op) : -1
+  }
+  return patchedArray(
+    were,
+    changed.map(node => ({ from: indexOf(last, node), to: indexOf(shape, node), item: nodeAt(node) })),
+  )
 }
 
 function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean {
