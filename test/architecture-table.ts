@@ -11,7 +11,7 @@ export interface Folder {
   readonly packages?: Readonly<Record<string, string>>
   /** Whether clocks, timers, randomness and input or output are allowed. */
   readonly impure?: true
-  /** Files that may have a class with methods: a server has one for each document, and closures would take several times the memory. Private fields need one too. */
+  /** Files that may have a class with methods: a server has one for each document, and closures would take several times the memory. Private fields and subclasses need one too. */
   readonly classes?: readonly string[]
 }
 
@@ -70,6 +70,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/versions',
     ],
     packages: { immer: 'replica/draft' },
+    classes: ['draft-keyed'],
   },
   'replica/views': {
     holds: 'views, selections, derived data',

@@ -16,7 +16,6 @@ import { checkFunction } from '../store/context'
 import type { Receipt } from '../store/receipt'
 import { receiptFor } from '../store/receipts'
 import type { AnyCrdt, Value } from '../types/contract'
-import { fieldView } from '../types/contract'
 import { partScope } from '../types/product'
 import { type Cursor, indexOf } from '../types/sequences/cursor'
 import type { RichTextEdit } from '../types/sequences/rich-text/rich-edit'
@@ -280,16 +279,9 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
     indexOfCursor: (cursor, options = {}) => indexOf(sequenceIn(options), cursor),
     draft(recipe) {
       checkFunction(`${place.label}.draft`, recipe)
-      let receipt: Receipt | undefined
-      draftView(place.type, handle.value, recipe, (next, hints) => {
-        let after: unknown
-        receipt = change(edit => {
-          reconcileField(edit, next, hints)
-          // Listeners may change the field again before `change` returns.
-          after = fieldView(context.plan[place.of], classScope(edit).read(), place.at)
-        })
-        return after
-      })
+      const receipt = draftView(place.type, handle.value, recipe, (next, hints) =>
+        change(edit => reconcileField(edit, next, hints)),
+      )
       return receipt ?? change(() => {})
     },
     reconcile: (next, options = {}) => change(edit => reconcileField(edit, next, importHints(options))),

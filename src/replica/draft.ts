@@ -1,22 +1,24 @@
 /**
- * Edits by assignment: the result of an Immer draft of the view becomes edits.
+ * Edits by assignment: the result of a draft of the view becomes edits.
  *
- * Only this file imports Immer, so applications without drafts do not bundle it. Immer reports which objects changed, and each
- * type's `reconcile` turns that into edits. Immer's patches are not used, because they address array items by index.
+ * Drafts behave like those of Immer, and Immer's functions accept them. Immer's own drafts copy each map or array that they touch.
+ * Ours record what was touched, and each type's `reconcile` looks only at that. Only this file imports Immer, so applications without
+ * drafts do not bundle it.
  */
 
-import { enableMapSet, freeze, Immer, isDraft, isModified, original } from 'immer'
+import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
 import { InvariantError } from '../core/base/error'
-import { memoByIdentity } from '../core/base/memo'
+import { memoByIdentity, once } from '../core/base/memo'
 import type { Json } from '../core/codec/value'
-import { mayCarry } from '../types/carried'
 import type { AnyCrdt, Value } from '../types/contract'
-import { shownState, shownType } from '../types/contract'
-import { sourceOf, withSource } from '../types/view-source'
+import { shownState } from '../types/contract'
 import type { ChangeOptions } from './change'
 import { usable } from './copies'
-import { type Collection, draftBase, moveStandIn, standIn } from './draft-base'
-import { type CollectionChange, compareCollections } from './draft-changes'
+import { arrayPart } from './draft-array'
+import { baseOf, knownBase } from './draft-base'
+import { isKeyedView, keyedPart } from './draft-keyed'
+import { objectPart } from './draft-object'
+import { immerState, type Origin, type Part, partKey, resolveValues, type Session } from './draft-part'
 import type { ReconcileHints } from './reconcile'
 import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
@@ -70,160 +72,165 @@ export function draft<T extends AnyCrdt>(
   recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  let done: readonly [Replica<T>, Delta<T>] = [replica, emptyDelta(type)]
-  draftView(type, type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) => {
-    done = changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options)
-    return type.view(shownState(type, usable(type, done[0]).state))
-  })
-  return done
+  const done = draftView(type, type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) =>
+    changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options),
+  )
+  return done ?? [replica, emptyDelta(type)]
 }
 
-/** Runs a recipe on a draft of a view. If it changes anything, `write` gets the result and returns the new view. */
-export function draftView(
+/** Runs a recipe on a draft of a view. If that changes anything, returns what `write` makes of the result. */
+export function draftView<Result>(
   type: AnyCrdt,
-  before: unknown,
+  view: unknown,
   recipe: (draft: never) => unknown,
-  write: (next: unknown, hints: ReconcileHints) => unknown,
-): void {
-  const base = draftBase(type, before)
-  const copied: Path[] = []
-  const links: Link[] = []
-  let linkCopies: Linker | undefined
-  const next = immerOf(Immer).produce(base, (part: unknown) => {
-    const result = recipe(part as never) as { then?: unknown } | undefined
-    if (typeof result?.then === 'function')
-      throw new InvariantError(
-        'argument',
-        'The recipe of a draft must be synchronous, but it returned a promise. Await first, then draft.',
-      )
-    if (result === undefined || result === part) {
-      findCopied(part, base, [], copied)
-      findEdited(part, [], links)
-    }
-    if (mayCarry(type)) linkCopies = linkerOf(result ?? part, new Set())
-    return result
-  })
-  if (next === base) return
-  linkCopies?.(next)
-  const changes = new Map<object, CollectionChange>()
-  const changed = (now: object, wanted: object): CollectionChange['keys'] | undefined => {
-    const old = standIn(now)
-    if (old === wanted) return []
-    if (old === undefined || 'length' in old || !isLike(old, wanted)) return undefined
-    const change = compareCollections(old, wanted)
-    changes.set(now, change)
-    return change.keys
+  write: (next: unknown, hints: ReconcileHints) => Result,
+): Result | undefined {
+  const session: Run = { type, isOpen: true, results: new Map(), sources: new Map(), open, originOf, stateForImmer }
+  const root = partOf(view, { session, parent: undefined, key: undefined })
+  const given = root === undefined ? view : root.draft
+  let next: unknown
+  try {
+    // Within a producer, Immer does not freeze the results of others, which the recipe may assign and edit further.
+    immer().produce(outer, (own: { isModified?: true }) => {
+      const result = recipe(given as never)
+      if (typeof (result as { then?: unknown } | undefined)?.then === 'function')
+        throw new InvariantError(
+          'argument',
+          'The recipe of a draft must be synchronous, but it returned a promise. Await first, then draft.',
+        )
+      next = result === undefined ? given : result === nothing ? undefined : result
+      if (next === given || !root?.isModified) return undefined
+      // Immer throws if a recipe both mutates its draft and returns another value.
+      own.isModified = true
+      return {}
+    })
+    next = finish(session, next)
+  } finally {
+    session.isOpen = false
   }
-  const edited = new Map(links.map(([path, item]) => [at(next, path), item]))
-  const origins = (now: readonly unknown[], wanted: readonly unknown[]): readonly unknown[] => {
-    const known = new Map(((standIn(now) as readonly unknown[] | undefined) ?? now).map((item, i) => [item, now[i]]))
-    return wanted.map(item => (typeof item === 'object' ? known.get(edited.get(item) ?? item) : undefined))
-  }
-  const after = write(next, { changed, origins, restoreBytes })
-  for (const path of copied) moveAlong(partAt(type, before, path), partAt(type, after, path), at(next, path), changes)
+  return next === view ? undefined : write(next, hintsOf(session))
 }
 
-type Path = readonly string[]
+interface Run extends Session {
+  readonly type: AnyCrdt
+  /** The next value of each modified part, and the reverse. */
+  readonly results: Map<Part, object>
+  readonly sources: Map<unknown, Part>
+}
 
-/** The one Immer of ours, made at first use: Map and Set support is a global switch of Immer's, not one for each. */
-const immerOf: (make: typeof Immer) => Immer = /* @__PURE__ */ memoByIdentity((make: typeof Immer) => {
+const outer = {}
+
+/** Made at first use: support for maps and sets is a global switch of Immer. */
+const immer: () => Immer = /* @__PURE__ */ once(() => {
   enableMapSet()
-  return new make({ autoFreeze: false })
+  return new Immer({ autoFreeze: false })
 })
 
-/**
- * Finds the maps at the end of field paths that Immer will have copied from those of the base. They are nobody else's, so
- * they can serve the next draft. Deeper ones, and sets, are made anew when they are touched again.
- */
-function findCopied(part: unknown, base: unknown, path: Path, copied: Path[]): void {
-  if (!isDraft(part) || !isModified(part) || original(part) !== base) return
-  if (base instanceof Map) copied.push(path)
-  else if (!Array.isArray(base) && !(base instanceof Set))
-    // Asking for the property itself would make a draft of each part.
-    for (const name of Object.keys(base as object))
-      findCopied(
-        Reflect.getOwnPropertyDescriptor(part as object, name)?.value,
-        at(base, [name]),
-        [...path, name],
-        copied,
-      )
+function partOf(view: unknown, origin: Origin): Part | undefined {
+  if (typeof view !== 'object' || view === null) return undefined
+  if (Array.isArray(view)) return arrayPart(view, origin)
+  if (isKeyedView(view)) return keyedPart(view, origin)
+  return isDraftable(view) ? objectPart(view, origin) : undefined
 }
 
-/** Where an edited copy of an item of an array will be found, and of which item it is one. */
-type Link = readonly [path: Path, item: unknown]
+/** What the recipe has assigned is its own and gets no draft, unless it is what the view has there. */
+function open(this: Run, parent: Part, key: unknown, value: unknown, own: unknown): unknown {
+  if (typeof value !== 'object' || (value !== own && value !== knownBase(own))) return value
+  return partOf(own, { session: this, parent, key })?.draft ?? value
+}
 
-/** Finds the items of arrays that the recipe has edited; arrays within maps are left out, and told by place. */
-function findEdited(part: unknown, path: Path, links: Link[]): void {
-  if (!isDraft(part) || !isModified(part) || part instanceof Map || part instanceof Set) return
-  // Asking for an item itself would make a draft of each.
-  for (const name of isArray(part) ? part.keys() : Object.keys(part as object)) {
-    const item: unknown = Reflect.getOwnPropertyDescriptor(part as object, name)?.value
-    if (!isDraft(item)) continue
-    const to = [...path, String(name)]
-    if (isArray(part)) links.push([to, original(item)])
-    findEdited(item, to, links)
+function originOf(this: Run, value: unknown): unknown {
+  return this.sources.get(value)?.view ?? value
+}
+
+/** Replaces the drafts in a value with their results. The application's own objects are changed in place, as in Immer. */
+function finish(session: Run, value: unknown): unknown {
+  const tasks: (() => void)[] = []
+  const later = (task: () => void): void => void tasks.push(task)
+  let visited: Set<object> | undefined
+  function resolve(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return value
+    const part = (value as { [partKey]?: Part })[partKey]
+    if (part === undefined) {
+      visited ??= new Set()
+      if (!visited.has(value)) later(() => resolveInside(value, resolve))
+      visited.add(value)
+      return value
+    }
+    if (part.session !== session) return value
+    if (!part.isModified) return part.view
+    const result = session.results.get(part) ?? part.finish(resolve, later)
+    session.results.set(part, result)
+    session.sources.set(result, part)
+    return result
+  }
+  const result = resolve(value)
+  // The loop also runs the tasks that it adds.
+  for (const task of tasks) task()
+  return result
+}
+
+function resolveInside(value: object, resolve: (value: unknown) => unknown): void {
+  if (isDraft(value) || !isDraftable(value) || Object.isFrozen(value)) return
+  if (value instanceof Map) resolveValues(value, resolve)
+  else if (value instanceof Set) {
+    for (const element of [...value])
+      if (resolve(element) !== element && value.delete(element)) value.add(resolve(element))
+  } else
+    for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+      const resolved = resolve(item)
+      if (!Object.is(resolved, item)) Reflect.set(value, key, resolved)
+    }
+}
+
+function hintsOf(session: Run): ReconcileHints {
+  const editOf = (now: object, next: object): Part | undefined => {
+    const part = session.sources.get(next)
+    return part?.view === now ? part : undefined
+  }
+  return {
+    changed: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.changed?.()),
+    ranges: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.ranges?.()),
+    origins(now, next) {
+      const items = new Map<unknown, unknown>()
+      for (const item of now) if (typeof item === 'object') items.set(item, item).set(knownBase(item) ?? item, item)
+      return next.map(item => items.get(session.originOf(item)))
+    },
+    restoreBytes,
   }
 }
 
-const { isArray } = Array
-
-/** Gives the edited copies of records in the result of a recipe the carried fields of their originals. */
-type Linker = (result: unknown) => void
-
-/** Finds those copies while the drafts still exist, wherever the recipe has moved them. */
-function linkerOf(part: unknown, visited: Set<unknown>): Linker | undefined {
-  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part) || visited.has(part)) return undefined
-  if (isDraft(part) ? !isModified(part) : sourceOf(part) !== undefined) return undefined
-  visited.add(part)
-  const source = isDraft(part) ? sourceOf(original(part)) : undefined
-  const isMap = part instanceof Map
-  const names: string[] = isMap ? [...part.keys()] : part instanceof Set ? [] : Object.keys(part)
-  const inner = names.map(name =>
-    linkerOf(isMap ? part.get(name) : Reflect.getOwnPropertyDescriptor(part, name)?.value, visited),
+/**
+ * Returns what Immer's `original`, `current` and `produce` read from a draft: its base, whether it is modified, and its content.
+ *
+ * Some builds of Immer shorten the names of these fields. So they are recognized by their values in a true draft of the same kind.
+ */
+function stateForImmer(this: Run, part: Part): object {
+  const { draft, isModified } = part
+  const { state, base, modified, content } = sampleOf(
+    Array.isArray(draft) ? Array : draft instanceof Map ? Map : draft instanceof Set ? Set : Object,
   )
-  return result => {
-    if (sourceOf(result) === undefined) withSource(result as object, source)
-    names.forEach((name, i) => inner[i]?.(isMap ? (result as Map<string, unknown>).get(name) : at(result, [name])))
+  const own: Record<string, unknown> = { ...state }
+  own[base] = baseOf(this.type, part)
+  own[modified] = isModified
+  for (const name of content) own[name] = draft
+  return own
+}
+
+const sampleOf = /* @__PURE__ */ memoByIdentity((Kind: new () => object) => {
+  const empty = new Kind()
+  const sample = immer().createDraft(empty) as Record<number | symbol, unknown>
+  const state = sample[immerState] as Record<string, unknown>
+  const before = { ...state }
+  if (sample instanceof Map) sample.set(0, 0)
+  else if (sample instanceof Set) sample.add(0)
+  else sample[0] = 0
+  const names = Object.keys(state)
+  const changed = names.filter(name => state[name] !== before[name])
+  return {
+    state,
+    base: names.find(name => state[name] === empty) as string,
+    modified: changed.find(name => state[name] === true) as string,
+    content: changed.filter(name => state[name] !== true),
   }
-}
-
-/**
- * Lets a copy stand for the facade of the new version, if it has its content in its order. A key that comes or goes may
- * move others in the persistent map, so then it has not.
- */
-function moveAlong(
-  [, before]: TypedView,
-  [type, after]: TypedView,
-  copy: unknown,
-  changes: ReadonlyMap<object, CollectionChange>,
-): void {
-  const change = changes.get(before)
-  if (change?.sameKeys !== true) return
-  const map = copy as Map<unknown, unknown>
-  const now = after as ReadonlyMap<unknown, unknown>
-  for (const key of change.keys) {
-    if (!now.has(key)) return
-    // What the recipe brought in is the application's, and may be less than the type made of it.
-    map.set(key, draftBase(type, now.get(key)))
-  }
-  if (map.size === now.size) moveStandIn(before, after, freeze(map))
-}
-
-/** A part of a view, with the type of its items. */
-type TypedView = readonly [items: AnyCrdt, view: object]
-
-function partAt(given: AnyCrdt, view: unknown, path: Path): TypedView {
-  const type = shownType(given)
-  const [name, ...rest] = path
-  if (name === undefined) return [type.children[0]?.[1] ?? type, view as object]
-  const [, child] = type.children.find(([field]) => field === name) as (typeof type.children)[number]
-  return partAt(child, at(view, [name]), rest)
-}
-
-function at(value: unknown, path: Path): unknown {
-  return path.reduce<unknown>((part, name) => (part as Readonly<Record<string, unknown>>)[name], value)
-}
-
-function isLike(one: Collection, other: object): other is Collection {
-  return one instanceof Map ? other instanceof Map : other instanceof Set
-}
+})

@@ -48,7 +48,8 @@ export function reconcile<T extends AnyCrdt>(
 }
 
 /** What is known about a next value. */
-export type ReconcileHints = Pick<ReconcileOptions, 'key'> & Pick<KeyOf, 'changed' | 'origins' | 'restoreBytes'>
+export type ReconcileHints = Pick<ReconcileOptions, 'key'> &
+  Pick<KeyOf, 'changed' | 'ranges' | 'origins' | 'restoreBytes'>
 
 /** Returns the hints for a value from the application. Only these restore bytes: replays of stored values do not. */
 export function importHints({ key }: ReconcileOptions = {}): ReconcileHints {

@@ -216,10 +216,20 @@ export interface KeyOf {
   readonly path?: (string | number)[]
   /** Returns the keys or elements that differ between a view and its next value, if they are known without a full comparison. */
   readonly changed?: (now: object, next: object) => Iterable<Scalar> | undefined
+  /** Returns ascending ranges outside of which an array has the same items as its next value, if they are known. @internal */
+  readonly ranges?: (now: readonly unknown[], next: readonly unknown[]) => readonly ChangedRange[] | undefined
   /** Returns, for each item of `next`, the item of `now` that it equals or was copied from, if known. */
   readonly origins?: (now: readonly unknown[], next: readonly unknown[]) => readonly unknown[] | undefined
   /** Converts exported bytes in a plain value, such as `{ $bytes }`, to bytes. `now` is the value that it replaces. */
   readonly restoreBytes?: (next: unknown, now?: unknown) => unknown
+}
+
+/** `removed` items from `at` on give way to the items of the next array from `from` up to `to`. @internal */
+export interface ChangedRange {
+  readonly at: number
+  readonly removed: number
+  readonly from: number
+  readonly to: number
 }
 
 /** A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it. */

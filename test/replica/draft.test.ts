@@ -528,7 +528,7 @@ describe('two drafts at the same time', () => {
 })
 
 describe('ten maps of which a recipe touches one', () => {
-  test('cost the one: the others are not iterated', () => {
+  test('are iterated only where the recipe iterates', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'j']
     let iterated: string[] = []
     const Cells = orMap(lwwRegister(0))
@@ -557,12 +557,10 @@ describe('ten maps of which a recipe touches one', () => {
     const [filled] = change(type, replica(type, 'x'), edit => names.forEach(name => edit[name]?.at('k').set(1)))
     iterated = []
     const [next] = draft(type, filled, cells => void cells.c?.set('k', 2))
-    expect([...new Set(iterated)]).toEqual(['c'])
-    expect(view(type, next).c?.get('k')).toBe(2)
-    // The Map that Immer made serves the next draft.
-    iterated = []
-    draft(type, next, cells => void cells.c?.set('k', 3))
     expect(iterated).toEqual([])
+    expect(view(type, next).c?.get('k')).toBe(2)
+    draft(type, next, cells => cells.c?.forEach((value, key, all) => all.set(key, value + 1)))
+    expect([...new Set(iterated)]).toEqual(['c'])
   })
 })
 

@@ -15,7 +15,7 @@ import { replacements } from '../myers'
 import type { Node } from '../span-tree'
 import { dotAtIndex } from '../span-tree'
 import { deleteItems, elementScope, insertItems, type ListState } from './list-edit'
-import { originsOf } from './list-origins'
+import { originsIn, type Range, rangesOf } from './list-ranges'
 import { heldAtIndex, type Items } from './list-view'
 
 /** What is known of the children. */
@@ -25,7 +25,7 @@ export interface ChildType {
   readonly view: (root: Node<Items>) => Items
 }
 
-/** Edits the list so that its view becomes `next`. O(n log n). */
+/** Edits the list so that its view becomes `next`. O(n log n) for n items in ranges. */
 export function reconcileChildren(
   scope: Scope<ListState>,
   next: unknown,
@@ -35,49 +35,54 @@ export function reconcileChildren(
   if (!Array.isArray(next)) refuse('an array', next)
   const { root } = scope.read()
   const now = view(root)
-  if (next === now || isUntouched(now, next, keyOf)) return
-  const [items, wanted] = [[...now], [...(next as Items)]]
-  const origins = originsOf(child, now, next as Items, keyOf)
-  const ofOld = items.map(item => labelOf(item, keyOf))
-  const ofNext = wanted.map((item, j) => labelOf(origins?.[j] ?? item, keyOf))
+  const ranges = rangesOf(now, next as Items, keyOf)
+  const origins = originsIn(child, ranges, keyOf)
+  const labels = ranges.map(({ old, wanted }, r) => ({
+    ofOld: old.map(item => labelOf(item, keyOf)),
+    ofNext: wanted.map((item, j) => labelOf(origins[r]?.[j] ?? item, keyOf)),
+  }))
+  const indices = new Map<unknown, number>()
+  const inNext = new Set<unknown>()
+  labels.forEach(({ ofOld, ofNext }, r) => {
+    ofOld.forEach(({ by }, i) => indices.set(by, (ranges[r] as Range).at + i))
+    for (const { by } of ofNext) inNext.add(by)
+  })
   const isCarrying = mayCarry(child)
   const hides = (item: unknown): boolean => isCarrying && hiddenIn(item).length > 0
-  const pairs = stayingPairs(
-    ofOld,
-    ofNext,
-    (i, j) => valuesEqual(items[i], wanted[j]) && !hides(items[i]) && !hides(ofNext[j]?.by),
-  )
-  const indices = new Map(isCarrying ? ofOld.map(({ by }, i) => [by, i]) : [])
   const scopeOf = (index: number): Scope<unknown> => elementScope(scope, child, dotAtIndex(scope.peek(), index))
-  const reconcileAt = (index: number, from: number): void =>
-    reconcilePart(keyOf, from, () => facetsOf(child).reconcile(scopeOf(index), wanted[from], keyOf))
-  const fill = (index: number, from: number): void => {
-    const moved = indices.get(ofNext[from]?.by)
-    const isCopied = moved !== undefined && hides(items[moved])
-    if (isCopied) copyState(scopeOf(index), child, heldAtIndex(root, moved), facetsOf)
-    if (!isCopied || items[moved] !== wanted[from]) reconcileAt(index, from)
-  }
-  let [oldEnd, newEnd] = [items.length, wanted.length]
-  // From the end, so that indices stay.
-  for (const [old, fresh] of [...pairs.reverse(), [-1, -1] as const]) {
-    const count = newEnd - fresh - 1
-    deleteItems(scope, old + 1, oldEnd - old - 1)
-    if (count > 0)
-      insertItems(
-        scope,
-        old + 1,
-        Array.from({ length: count }, () => child.bottom as unknown),
-      )
-    for (let i = 0; i < count; i++) fill(old + 1 + i, fresh + 1 + i)
-    if (old >= 0 && items[old] !== wanted[fresh]) reconcileAt(old, fresh)
-    oldEnd = old
-    newEnd = fresh
-  }
-}
 
-function isUntouched(now: object, next: object, keyOf: KeyOf): boolean {
-  const changed = keyOf.changed?.(now, next)
-  return changed !== undefined && [...changed].length === 0
+  function reconcileRange({ at, from, old: items, wanted }: Range, { ofOld, ofNext }: Labels): void {
+    const pairs = stayingPairs(
+      { ofOld, ofNext, inOld: indices, inNext },
+      (i, j) => valuesEqual(items[i], wanted[j]) && !hides(items[i]) && !hides(ofNext[j]?.by),
+    )
+    const reconcileAt = (i: number, j: number): void =>
+      reconcilePart(keyOf, from + j, () => facetsOf(child).reconcile(scopeOf(at + i), wanted[j], keyOf))
+    const fill = (i: number, j: number): void => {
+      const moved = indices.get(ofNext[j]?.by)
+      const isCopied = isCarrying && moved !== undefined && hides(now[moved])
+      if (isCopied) copyState(scopeOf(at + i), child, heldAtIndex(root, moved), facetsOf)
+      if (!isCopied || now[moved] !== wanted[j]) reconcileAt(i, j)
+    }
+    let [oldEnd, newEnd] = [items.length, wanted.length]
+    for (const [old, fresh] of [...pairs.reverse(), [-1, -1] as const]) {
+      const count = newEnd - fresh - 1
+      deleteItems(scope, at + old + 1, oldEnd - old - 1)
+      if (count > 0)
+        insertItems(
+          scope,
+          at + old + 1,
+          Array.from({ length: count }, () => child.bottom as unknown),
+        )
+      for (let i = 0; i < count; i++) fill(old + 1 + i, fresh + 1 + i)
+      if (old >= 0 && items[old] !== wanted[fresh]) reconcileAt(old, fresh)
+      oldEnd = old
+      newEnd = fresh
+    }
+  }
+
+  // From the end, so that indices stay.
+  for (let r = ranges.length - 1; r >= 0; r--) reconcileRange(ranges[r] as Range, labels[r] as Labels)
 }
 
 // Which elements of a list a plain next array means: told by key, by identity, or by equality, and what is between by place.
@@ -91,10 +96,18 @@ interface Label {
   readonly isKey: boolean
 }
 
+/** The labels of one range. */
+interface Labels {
+  readonly ofOld: readonly Label[]
+  readonly ofNext: readonly Label[]
+}
+
+/** The labels of all ranges on one side. */
+type Known = Pick<ReadonlySet<unknown>, 'has'>
+
 /** The elements that stay, ascending on both sides: as many as there can be while there are few edits, nearly so else. */
 function stayingPairs(
-  ofOld: readonly Label[],
-  ofNext: readonly Label[],
+  { ofOld, ofNext, inOld, inNext }: Labels & { readonly inOld: Known; readonly inNext: Known },
   isEqual: (old: number, next: number) => boolean,
 ): Pair[] {
   const isSame = (i: number, j: number): boolean => {
@@ -102,10 +115,8 @@ function stayingPairs(
     if (a.by === b.by && a.by !== undefined) return true
     return !a.isKey && !b.isKey && isEqual(i, j)
   }
-  const [inOld, inNext] = [new Set(ofOld.map(({ by }) => by)), new Set(ofNext.map(({ by }) => by))]
   // What has a key, or is elsewhere on the other side, is nothing else.
-  const isFree = ({ by, isKey }: Label, others: ReadonlySet<unknown>): boolean =>
-    by === undefined || (!isKey && !others.has(by))
+  const isFree = ({ by, isKey }: Label, others: Known): boolean => by === undefined || (!isKey && !others.has(by))
   const pairs: Pair[] = []
   let [i, j] = [0, 0]
   const upTo = (oldEnd: number, nextEnd: number): void => {

@@ -13,6 +13,7 @@ import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
 import { restoreSequence } from '../undo'
 import { checkIndex, checkRange, deleteItems, insertItems, type ListState } from './list-edit'
+import { joined, rangesOf } from './list-ranges'
 import { type Items, listView } from './list-view'
 
 /** The methods that edit a list of plain values inside a change. */
@@ -105,21 +106,21 @@ function insertValues(scope: Scope<ListState>, index: number, values: Items): vo
 /** Deletes and inserts as few values as there are; equal ones stay. A middle that differs much is replaced. */
 function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): void {
   if (!Array.isArray(next)) refuse('an array', next)
-  const view = viewValues(scope.read().root)
-  if (view === next) return
-  const [now, wanted] = [[...view], [...(next as Items)]]
-  const restored = wanted.map((value, i) => storedValue(keyOf, value, now[i]))
-  const found = replacements(
-    now.length,
-    wanted.length,
-    (i, j) => valuesEqual(now[i], wanted[j]) || valuesEqual(now[i], restored[j]),
+  // What it refuses it refuses before it edits.
+  const edits = joined(
+    rangesOf(viewValues(scope.read().root), next as Items, keyOf).map(({ at, from, old, wanted }) => {
+      const restored = wanted.map((value, i) => storedValue(keyOf, value, old[i]))
+      const isSame = (i: number, j: number): boolean =>
+        valuesEqual(old[i], wanted[j]) || valuesEqual(old[i], restored[j])
+      return replacements(old.length, wanted.length, isSame).map(found => ({
+        at: at + found.at,
+        removed: found.removed,
+        values: restored.slice(found.from, found.to).map((value, i) => checkItem(value, from + found.from + i, keyOf)),
+      }))
+    }),
   )
-  // What it refuses it refuses before it edits. From the end, so that indices stay.
-  const edits = found.map(({ from, to, ...place }) => ({
-    ...place,
-    values: restored.slice(from, to).map((value, i) => checkItem(value, from + i, keyOf)),
-  }))
-  for (const { at, removed, values } of edits.reverse()) {
+  // From the end, so that indices stay.
+  for (const { at, removed, values } of edits.toReversed()) {
     deleteItems(scope, at, removed)
     if (values.length > 0) insertItems(scope, at, values)
   }

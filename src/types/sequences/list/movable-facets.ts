@@ -9,10 +9,10 @@ import { keepingNames } from '../../facets-rows'
 import { checkItem, reconcilePart, refuse, storedValue } from '../../plain'
 import { isPresent, marksOf } from '../../row-marks'
 import { longestIncreasing } from '../longest-increasing'
-import { originsOf } from './list-origins'
-import { deleteKeys, heldScope, insertBehindKey, keyAt, type MovableScope, moveBehindKey } from './movable-edit'
+import { originsIn, rangesOf } from './list-ranges'
+import { deleteKeys, heldScope, insertBehindKey, keyAt, keysAt, type MovableScope, moveBehindKey } from './movable-edit'
 import { lengthOf } from './movable-index'
-import { elementsOf, keysInOrder, type MovableListState, type MovableParts, placeOf, positionOf } from './movable-state'
+import { elementsOf, type MovableListState, type MovableParts, placeOf, positionOf } from './movable-state'
 import { undoMovable } from './movable-undo'
 
 /** The facets of movable lists. */
@@ -73,7 +73,7 @@ export interface ElementType {
   readonly isPlain: boolean
 }
 
-/** Edits the list so that its view becomes `next`. O(n log n). */
+/** Edits the list so that its view becomes `next`. O(n log n) for n items in ranges. */
 function reconcileMovable(
   { parts, view, facets, isPlain }: ElementType,
   scope: Scope<MovableListState>,
@@ -82,28 +82,56 @@ function reconcileMovable(
 ): void {
   if (!Array.isArray(next)) refuse('an array', next)
   const state = scope.read()
-  const now = view(state)
-  if (next === now) return
-  const keys = keysInOrder(state)
-  const origins = originsOf(parts.child, now, next as readonly unknown[], keyOf)
-  const wanted = [...(next as readonly unknown[])]
+  const ranges = rangesOf(view(state), next as readonly unknown[], keyOf, isPlain ? undefined : Object.is)
+  const origins = originsIn(parts.child, ranges, keyOf)
   const nameOf = nameBy(isPlain, keyOf)
-  const matches = matched(
-    now.map(nameOf),
-    wanted.map((item, i) =>
-      nameOf(origins?.[i] ?? (isPlain ? checkItem(storedValue(keyOf, item, now[i]), i, keyOf) : item)),
-    ),
-  )
+  const old: Old[] = []
+  const wanted: Wanted[] = []
+  ranges.forEach(({ at, from, old: items, wanted: values }, range) => {
+    // The element before a range stands for all that stay there, under a name of its own.
+    if (at > 0) {
+      const anchor = { isKey: false, name: {}, item: undefined, range }
+      old.push({ ...anchor, key: keyAt(state, at - 1) })
+      wanted.push({ ...anchor, index: from - 1 })
+    }
+    keysAt(scope, at, items.length).forEach((key, i) => {
+      const { isKey, name } = nameOf(items[i])
+      old.push({ isKey, name, item: items[i], range, key })
+    })
+    values.forEach((item, i) => {
+      const index = from + i
+      const known =
+        origins[range]?.[i] ?? (isPlain ? checkItem(storedValue(keyOf, item, items[i]), index, keyOf) : item)
+      const { isKey, name } = nameOf(known)
+      wanted.push({ isKey, name, item, range, index })
+    })
+  })
+  const matches = matched(old, wanted)
   const of: MovableScope = { scope, parts }
   const staying = new Set(matches)
   deleteKeys(
     of,
-    keys.filter((_, i) => !staying.has(i)),
+    old.filter((_, i) => !staying.has(i)).map(({ key }) => key),
   )
-  arrange(of, keys, matches).forEach((key, i) => {
-    const [item, old] = [wanted[i], matches[i] as number]
-    if (old < 0 || now[old] !== item) reconcilePart(keyOf, i, () => facets.reconcile(heldScope(of, key), item, keyOf))
+  arrange(of, old, wanted, matches).forEach((key, i) => {
+    const [{ item, index }, match] = [wanted[i] as Wanted, old[matches[i] as number]]
+    if (match === undefined || match.item !== item)
+      reconcilePart(keyOf, index, () => facets.reconcile(heldScope(of, key), item, keyOf))
   })
+}
+
+/** An element of the list, in one of the ranges. */
+interface Old extends Name {
+  readonly item: unknown
+  readonly range: number
+  readonly key: string
+}
+
+/** An item of the next array, in one of the ranges. */
+interface Wanted extends Name {
+  readonly item: unknown
+  readonly range: number
+  readonly index: number
 }
 
 /** What an item is called: by its key, else a value by its content, and a child by the object that its view is. */
@@ -144,17 +172,23 @@ function matched(old: readonly Name[], names: readonly Name[]): readonly number[
 }
 
 /** Inserts and moves so that elements come in the order of the matches; gives their keys. */
-function arrange(of: MovableScope, keys: readonly string[], matches: readonly number[]): readonly string[] {
-  const old = matches.filter(match => match >= 0)
-  const stays = longestIncreasing(old)
+function arrange(
+  of: MovableScope,
+  old: readonly Old[],
+  wanted: readonly Wanted[],
+  matches: readonly number[],
+): readonly string[] {
+  // An element that goes to another range has to move. So all anchors are among those that stay.
+  const mayStay = (match: number, i: number): boolean => old[match]?.range === wanted[i]?.range
+  const stays = longestIncreasing(matches.filter(mayStay))
   let met = 0
   let left: string | undefined
-  return matches.map(match => {
+  return matches.map((match, i) => {
     const before = left
     if (match < 0) [left] = insertBehindKey(of, before, 1, () => of.parts.child.bottom)
     else {
-      left = keys[match] as string
-      if (!stays.has(met++)) moveBehindKey(of, left, before)
+      left = (old[match] as Old).key
+      if (!(mayStay(match, i) && stays.has(met++))) moveBehindKey(of, left, before)
     }
     return left as string
   })

@@ -1,0 +1,265 @@
+/**
+ * The draft of an array: a piece table over the view. An edit costs O(pieces), whatever the length.
+ *
+ * Every item has a slot number. The items of the view have their index, and inserted items get the numbers after those.
+ */
+
+import { indexOf, lazyArray } from '../core/collections/lazy-array'
+import type { ChangedRange } from '../types/contract'
+import {
+  checkOpen,
+  immerState,
+  markModified,
+  type Origin,
+  type Part,
+  partKey,
+  resolveValues,
+  sharedTraps,
+} from './draft-part'
+
+type Items = readonly unknown[]
+
+/** Items in consecutive slots, from the index `start` up to the next piece. */
+interface Piece {
+  start: number
+  readonly slot: number
+}
+
+interface ArrayPart extends Part<Items> {
+  readonly viewLength: number
+  length: number
+  /** In order, and none is empty. The slots of the view ascend. */
+  pieces: Piece[]
+  nextSlot: number
+  /** What was written to a slot, or the draft of its item. A new slot without a cell is a hole. */
+  readonly cells: Map<number, unknown>
+  /** The slots that the recipe has assigned to. */
+  readonly assigned: Set<number>
+}
+
+/** Makes the draft of an array. */
+export function arrayPart(view: Items, { session, parent, key }: Origin): Part {
+  const { length } = view
+  const part = {
+    __proto__: methods,
+    session,
+    view,
+    parent,
+    key,
+    draft: view,
+    isModified: false,
+    viewLength: length,
+    length,
+    pieces: length === 0 ? [] : [{ start: 0, slot: 0 }],
+    nextSlot: length,
+    cells: new Map(),
+    assigned: new Set(),
+  } as unknown as ArrayPart
+  part.draft = new Proxy([], part as ProxyHandler<object>)
+  return part
+}
+
+/** Returns how many pieces start before `index`. */
+function piecesBefore({ pieces }: ArrayPart, index: number): number {
+  let low = 0
+  for (let high = pieces.length; low < high; ) {
+    const middle = (low + high) >> 1
+    if ((pieces[middle] as Piece).start < index) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+function slotAt(part: ArrayPart, index: number): number {
+  const { start, slot } = part.pieces[piecesBefore(part, index + 1) - 1] as Piece
+  return slot + index - start
+}
+
+function hasIndex(part: ArrayPart, index: number): boolean {
+  if (index >= part.length) return false
+  const slot = slotAt(part, index)
+  return slot < part.viewLength || part.cells.has(slot)
+}
+
+/** Returns the item at an index without making a draft of it. */
+function peek(part: ArrayPart, index: number): unknown {
+  const slot = slotAt(part, index)
+  return part.cells.has(slot) ? part.cells.get(slot) : part.view[slot]
+}
+
+function read(part: ArrayPart, index: number): unknown {
+  const slot = slotAt(part, index)
+  const value = peek(part, index)
+  if (typeof value !== 'object') return value
+  const child = part.assigned.has(slot)
+    ? part.session.open(part, index, value, part.view[index])
+    : part.cells.has(slot)
+      ? value
+      : part.session.open(part, slot, value, value)
+  if (child !== value) part.cells.set(slot, child)
+  return child
+}
+
+function write(part: ArrayPart, index: number, value: unknown): void {
+  if (index >= part.length) replace(part, part.length, 0, index + 1 - part.length)
+  else if (hasIndex(part, index) && Object.is(peek(part, index), value)) return
+  const slot = slotAt(part, index)
+  part.cells.set(slot, value)
+  part.assigned.add(slot)
+  markModified(part)
+}
+
+/** Replaces `removed` items from `index` on with `added` holes. */
+function replace(part: ArrayPart, index: number, removed: number, added: number): void {
+  if (removed + added === 0) return
+  const { pieces, nextSlot } = part
+  const end = index + removed
+  const fresh: Piece[] = []
+  // Pushing again and again extends one piece. A piece of the view is never extended.
+  const isNext = nextSlot > part.viewLength && index > 0 && slotAt(part, index - 1) === nextSlot - 1
+  if (added > 0 && !isNext) fresh.push({ start: index, slot: nextSlot })
+  if (end < part.length) fresh.push({ start: index + added, slot: slotAt(part, end) })
+  const [first, after] = [piecesBefore(part, index), piecesBefore(part, end + 1)]
+  for (let i = after; i < pieces.length; i++) (pieces[i] as Piece).start += added - removed
+  pieces.splice(first, after - first, ...fresh)
+  part.nextSlot += added
+  part.length += added - removed
+  markModified(part)
+}
+
+function splice(part: ArrayPart, index: number, count: number, items: Items): unknown[] {
+  checkOpen(part)
+  const removed = Array.from({ length: count }, (_, i) => read(part, index + i))
+  // An item in place of another takes its slot, so that putting the same one back is no edit.
+  const kept = Math.min(count, items.length)
+  replace(part, index + kept, count - kept, items.length - kept)
+  items.forEach((item, i) => write(part, index + i, item))
+  return removed
+}
+
+function clamp(value: unknown, least: number, most: number): number {
+  return Math.min(Math.max(Math.trunc(Number(value)) || 0, least), most)
+}
+
+/** The methods of arrays that would move every later item. All others work through the traps. */
+const shifting: Readonly<Record<string, (part: ArrayPart, args: Items) => unknown>> = {
+  splice(part, args) {
+    const start = clamp(args[0], -part.length, part.length)
+    const index = start < 0 ? part.length + start : start
+    const rest = part.length - index
+    return splice(part, index, args.length === 1 ? rest : clamp(args[1], 0, rest), args.slice(2))
+  },
+  shift: part => splice(part, 0, Math.min(part.length, 1), [])[0],
+  unshift(part, items) {
+    splice(part, 0, 0, items)
+    return part.length
+  },
+}
+
+/** An array up to this length is cheaper to copy than to read through a proxy. */
+const copiedMax = 32
+
+const methods: ProxyHandler<object> & Pick<Part, 'finish' | 'ranges'> & ThisType<ArrayPart> =
+  /* @__PURE__ */ Object.assign(/* @__PURE__ */ Object.create(sharedTraps), {
+    get(_, key) {
+      if (key === partKey) return this
+      checkOpen(this)
+      if (key === 'length') return this.length
+      if (key === immerState) return this.session.stateForImmer(this)
+      const index = indexIn(key)
+      if (index >= 0) return index < this.length ? read(this, index) : undefined
+      const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
+      return method ? (...args: Items) => method(this, args) : Reflect.get(Array.prototype, key, this.draft)
+    },
+    set(_, key, value) {
+      checkOpen(this)
+      const index = indexIn(key)
+      if (index >= 0) write(this, index, value)
+      else if (key === 'length') {
+        const length = Number(value)
+        if (length !== length >>> 0) throw new RangeError('Invalid array length')
+        const kept = Math.min(length, this.length)
+        replace(this, kept, this.length - kept, length - kept)
+      }
+      // As in any array, a number that is no index, such as -1, makes no item.
+      else return !Number.isNaN(Number.parseInt(String(key), 10))
+      return true
+    },
+    deleteProperty(_, key) {
+      return Reflect.set(this.draft, key, undefined)
+    },
+    has(_, key) {
+      checkOpen(this)
+      const index = indexIn(key)
+      return index < 0 ? key in Array.prototype : hasIndex(this, index)
+    },
+    ownKeys() {
+      checkOpen(this)
+      const indices = Array.from({ length: this.length }, (_, index) => index)
+      return [...indices.filter(index => hasIndex(this, index)).map(String), 'length']
+    },
+    getOwnPropertyDescriptor(_, key) {
+      checkOpen(this)
+      if (key === 'length') return { value: this.length, writable: true }
+      const index = indexIn(key)
+      if (index < 0 || !hasIndex(this, index)) return undefined
+      return { value: peek(this, index), writable: true, enumerable: true, configurable: true }
+    },
+    finish(resolve, later) {
+      const { length } = this
+      const at = (index: number): unknown => peek(this, index)
+      const copy: unknown[] = []
+      later(() => {
+        resolveValues(this.cells, resolve)
+        if (length <= copiedMax) for (let i = 0; i < length; i++) copy.push(at(i))
+      })
+      if (length <= copiedMax) return copy
+      return lazyArray({ length, at, chunks: visit => visit(Array.from({ length }, (_, i) => at(i))) })
+    },
+    ranges() {
+      const ranges = rangesOf(this, stretchMin)
+      // Moving the items around a stretch must not cost more than moving the stretch.
+      const moved = this.assigned.size > stretchMin ? countMoved(this, ranges) : 0
+      return moved > stretchMin ? rangesOf(this, moved) : ranges
+    },
+  } satisfies typeof methods)
+
+function indexIn(key: string | symbol): number {
+  return typeof key === 'string' ? indexOf(key) : -1
+}
+
+/** A shorter stretch of untouched items is compared by content, together with the edits around it. */
+const stretchMin = 16
+
+/** Returns the ranges between the untouched stretches of at least `least` items. */
+function rangesOf({ view, pieces, cells, length, viewLength }: ArrayPart, least: number): ChangedRange[] {
+  const touched = [...cells.keys()].filter(slot => cells.get(slot) !== view[slot]).sort((a, b) => a - b)
+  const ranges: ChangedRange[] = []
+  let [at, from, next] = [0, 0, 0]
+  const endRange = (slot: number, index: number): void => {
+    if (slot > at || index > from) ranges.push({ at, removed: slot - at, from, to: index })
+  }
+  pieces.forEach(({ start, slot }, i) => {
+    if (slot >= viewLength) return
+    const end = slot + (pieces[i + 1]?.start ?? length) - start
+    for (let first = slot; first < end; ) {
+      while ((touched[next] ?? end) < first) next++
+      const last = Math.min(touched[next] ?? end, end)
+      if (last - first >= least) {
+        endRange(first, start + first - slot)
+        at = last
+        from = start + last - slot
+      }
+      first = last + 1
+    }
+  })
+  endRange(viewLength, length)
+  return ranges
+}
+
+/** Counts the assigned items that the ranges held before. */
+function countMoved({ view, cells, assigned, session }: ArrayPart, ranges: readonly ChangedRange[]): number {
+  const old = new Set<unknown>()
+  for (const { at, removed } of ranges) for (let i = at; i < at + removed; i++) old.add(view[i])
+  return [...assigned].filter(slot => old.has(session.originOf(cells.get(slot)))).length
+}

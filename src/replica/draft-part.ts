@@ -1,0 +1,75 @@
+/**
+ * What the drafts of objects, arrays, maps and sets share.
+ *
+ * A draft reads from a view and records what the recipe writes. The draft of a child is made when the recipe reads it.
+ */
+
+import type { Scalar } from '../core/collections/key'
+import type { ChangedRange } from '../types/contract'
+
+/** Immer knows its drafts by this property. */
+export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')
+
+/** The property under which a draft has its `Part`. */
+export const partKey: unique symbol = /* @__PURE__ */ Symbol('part')
+
+/** One run of a recipe. */
+export interface Session {
+  isOpen: boolean
+  /** Returns what the recipe gets for `value`, which stands at `key` of a part, where the view has `own`. */
+  open(parent: Part, key: unknown, value: unknown, own: unknown): unknown
+  /** Returns the view that a value was drafted from, or else the value. */
+  originOf(value: unknown): unknown
+  stateForImmer(part: Part): object
+}
+
+/** The state of one draft. */
+export interface Part<View = object> {
+  readonly session: Session
+  readonly view: View
+  readonly parent: Part | undefined
+  /** Where the parent's view has this view. */
+  readonly key: unknown
+  /** What the recipe holds. */
+  draft: object
+  /** Whether the recipe has written to this part or below it. */
+  isModified: boolean
+  /** Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the stack. */
+  finish(resolve: (value: unknown) => unknown, later: (task: () => void) => void): object
+  /** The keys in which the next value of a map or set differs from the view. */
+  changed?(): readonly Scalar[]
+  /** The ranges outside of which the next value of an array has the items of the view. */
+  ranges?(): readonly ChangedRange[]
+}
+
+/** Where a part stands. */
+export type Origin = Pick<Part, 'session' | 'parent' | 'key'>
+
+/** Throws if the recipe has ended. */
+export function checkOpen({ session }: Origin): void {
+  if (!session.isOpen) throw new TypeError('This draft has been revoked. Use a draft only inside its recipe.')
+}
+
+/** Marks a part and all above it as modified. */
+export function markModified(part: Part): void {
+  for (let at: Part | undefined = part; at?.isModified === false; at = at.parent) at.isModified = true
+}
+
+/** Replaces the drafts among the values of a map. */
+export function resolveValues<Key>(values: Map<Key, unknown>, resolve: (value: unknown) => unknown): void {
+  values.forEach((value, key) => {
+    const resolved = resolve(value)
+    if (!Object.is(resolved, value)) values.set(key, resolved)
+  })
+}
+
+/** The traps that the proxies of objects and arrays share. Their part is their handler. */
+export const sharedTraps: ProxyHandler<object> & ThisType<Part> = {
+  getPrototypeOf() {
+    checkOpen(this)
+    return Object.getPrototypeOf(this.view) as object | null
+  },
+  defineProperty: () => false,
+  setPrototypeOf: () => false,
+  preventExtensions: () => false,
+}

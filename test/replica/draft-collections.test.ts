@@ -1,0 +1,174 @@
+// The drafts of long lists and of maps record what was touched. They must act like true arrays and Maps, also for Immer.
+
+import { createRequire } from 'node:module'
+import { buildSync } from 'esbuild'
+import fc from 'fast-check'
+import * as immer from 'immer'
+import { describe, expect, test } from 'vitest'
+import * as meldkit from '../../src/index'
+import { root } from '../support/source'
+
+const { change, draft, list, lwwMap, lwwRegister, merge, movableList, reconcile, replica, struct, view } = meldkit
+
+const Row = struct({ name: lwwRegister(0), note: lwwRegister(0) })
+type Row = { name: number; note: number }
+const rowOf = (name: number): Row => ({ name, note: 0 })
+const range = (length: number): number[] => Array.from({ length }, (_, i) => i)
+const filled = <T extends meldkit.AnyCrdt>(type: T, value: unknown) => reconcile(type, replica(type, 'a'), value)[0]
+const dotsOf = ({ seen }: meldkit.Delta<meldkit.AnyCrdt>): number =>
+  seen.values.reduce((sum, [from = 0, to = 0]) => sum + to - from + 1, 0)
+
+describe('the draft of a long list', () => {
+  const steps: ((rows: Row[], i: number, j: number, fresh: Row) => unknown)[] = [
+    (rows, _i, _j, fresh) => rows.push(fresh),
+    (rows, _i, _j, fresh) => rows.unshift(fresh),
+    rows => rows.pop(),
+    rows => rows.shift(),
+    (rows, i, j, fresh) => rows.splice(i - 60, (j % 5) - 1, fresh),
+    (rows, i) => rows.splice(i + 90),
+    (rows, i, j) => rows.splice(j, 0, ...rows.splice(i, 1)),
+    (rows, i, j) => rows.splice(j, 0, ...rows.splice(i, j)),
+    (rows, i, _, fresh) => i < rows.length && Reflect.set(rows, i, fresh),
+    (rows, i) => rows[i] && Reflect.set(rows[i], 'note', i),
+    (rows, i) => Reflect.set(rows, 'length', Math.max(rows.length - (i % 3), 0)),
+    rows => rows.sort((a, b) => b.note - a.note).length,
+    (rows, i) => [rows.indexOf(rows[i] as Row), i in rows, Object.keys(rows).length, rows.at(-1)],
+  ]
+  const recipes = fc.array(fc.tuple(fc.nat(steps.length - 1), fc.nat(110), fc.nat(110)), { maxLength: 6 })
+
+  test.each([
+    ['list of values', list<Row>()],
+    ['list of records', list(Row)],
+    ['movable list of values', movableList<Row>()],
+    ['movable list of records', movableList(Row)],
+  ])('acts like an array: %s', (_, type: meldkit.AnyCrdt) => {
+    const start = filled(type, range(100).map(rowOf))
+    fc.assert(
+      fc.property(recipes, recipe => {
+        const run = (rows: Row[]) =>
+          recipe.map(([step, i, j], at) => JSON.stringify(steps[step]?.(rows, i, j, rowOf(-1 - at))))
+        const plain = range(100).map(rowOf)
+        let seen: unknown
+        const [next] = draft(type, start, (rows: Row[]) => {
+          seen = run(rows)
+        })
+        expect(seen).toEqual(run(plain))
+        expect(JSON.stringify(view(type, next))).toBe(JSON.stringify(plain))
+      }),
+      { numRuns: 25 },
+    )
+  })
+
+  test('moves an element far, so that a concurrent edit follows it', () => {
+    const Rows = movableList(Row)
+    const start = filled(Rows, range(100).map(rowOf))
+    const [moved] = draft(Rows, start, rows => void rows.splice(90, 0, ...rows.splice(20, 1)))
+    const [, edit] = change(Rows, replica(Rows, 'b', start), rows => rows.at(20).note.set(7))
+    expect(view(Rows, merge(Rows, moved, edit))[90]).toEqual({ name: 20, note: 7 })
+  })
+
+  test('moves the smaller part, whichever the recipe has spliced', () => {
+    const Values = movableList<number>()
+    const start = filled(Values, range(100))
+    const [, spliced] = draft(Values, start, values => void values.push(...values.splice(0, 80)))
+    const [, whole] = reconcile(Values, start, [...range(100).slice(80), ...range(80)])
+    expect(dotsOf(spliced)).toBe(dotsOf(whole))
+  })
+
+  test('deletes the very element among equal ones', () => {
+    const Rows = list(Row)
+    const start = filled(Rows, range(100).fill(1).map(rowOf))
+    const [shorter] = draft(Rows, start, rows => void rows.splice(50, 1))
+    const [, edit] = change(Rows, replica(Rows, 'b', start), rows => rows.at(99).note.set(7))
+    expect(view(Rows, merge(Rows, shorter, edit))[98]).toEqual({ name: 1, note: 7 })
+  })
+
+  test('writes nothing if shifting leaves an equal array', () => {
+    const start = filled(list(), range(100).fill(0))
+    expect(draft(list<number>(), start, values => void values.push(values.shift() as number))[0]).toBe(start)
+  })
+
+  test('refuses holes and wrong values with their index, and wrong lengths and names', () => {
+    const start = filled(list(), range(100))
+    const run = (key: string, value: unknown) => () =>
+      draft(list(), start, values => void Object.assign(values, { [key]: value }))
+    expect(run('101', 1)).toThrow(/^At \[100\]: Cannot save undefined/)
+    expect(run('70', Number.NaN)).toThrow(/^At \[70\]: Cannot save NaN/)
+    expect(run('length', -1)).toThrow(RangeError)
+    expect(run('name', 1)).toThrow(TypeError)
+    expect(run('-1', 1)()[0]).toBe(start)
+  })
+})
+
+describe('the draft of a map', () => {
+  const steps: ((map: Map<string, number>, key: string) => unknown)[] = [
+    (map, key) => map.set(key, map.size).size,
+    (map, key) => map.delete(key),
+    (map, key) => [map.has(key), map.get(key), [...map], [...map.values()]],
+    (map, key) => key === '0' && map.clear(),
+    (map, key) => {
+      const met: string[] = []
+      map.forEach((_, at) => {
+        if (met.push(at) === 2) map.delete(key)
+        if (met.length === 3) map.set(`${key}0`, 0)
+      })
+      return met
+    },
+  ]
+
+  test('acts like a Map, also while it is iterated', () => {
+    const Numbers = lwwMap<number>()
+    const start = filled(Numbers, new Map(range(6).map(i => [String(i), i])))
+    fc.assert(
+      fc.property(fc.array(fc.tuple(fc.nat(steps.length - 1), fc.nat(8))), recipe => {
+        const run = (map: Map<string, number>) => recipe.map(([step, key]) => steps[step]?.(map, String(key)))
+        const plain = new Map(view(Numbers, start))
+        const [next] = draft(Numbers, start, map => void expect(run(map)).toEqual(run(plain)))
+        expect(new Map(view(Numbers, next))).toEqual(plain)
+      }),
+    )
+  })
+})
+
+/** The library with the production build of Immer, whose fields have other names. */
+function productionBuild(): typeof meldkit & typeof immer {
+  const names = 'addWinsSet, draft, list, lwwRegister, orMap, reconcile, replica, struct, view'
+  const { outputFiles } = buildSync({
+    stdin: { contents: `export { ${names} } from './src/index'; export * from 'immer'`, resolveDir: root },
+    alias: { immer: createRequire(root).resolve('immer').replace('index.js', 'immer.cjs.production.js') },
+    bundle: true,
+    format: 'iife',
+    globalName: 'built',
+    write: false,
+  })
+  return new Function(`${outputFiles[0]?.text}; return built`)()
+}
+
+test.each([
+  ['development', () => ({ ...meldkit, ...immer })],
+  ['production', productionBuild],
+])('the functions of Immer accept drafts: %s build', (_, load) => {
+  const { current, isDraft, original, produce, ...m } = load()
+  const Doc = m.struct({ rows: m.list(m.struct({ tags: m.addWinsSet<string>() })), sums: m.orMap(m.lwwRegister(0)) })
+  const [start] = m.reconcile(Doc, m.replica(Doc, 'a'), { rows: [{ tags: ['x'] }], sums: { tea: 1 } })
+  const [next] = m.draft(Doc, start, doc => {
+    const [row] = doc.rows as [(typeof doc.rows)[number]]
+    expect([doc, doc.rows, row, row.tags, doc.sums].every(isDraft)).toBe(true)
+    expect([Array.isArray(doc.rows), row.tags instanceof Set, doc.sums instanceof Map]).toEqual([true, true, true])
+    expect(current(doc)).toBe(original(doc))
+    expect(original(doc).rows[0]?.tags).toBe(original(row.tags))
+    row.tags.add('y')
+    doc.sums.set('jam', 2)
+    const snapshot = current(doc)
+    doc.sums = produce(doc.sums, sums => void sums.set('tea', 3))
+    doc.sums.delete('jam')
+    expect(snapshot).toEqual({
+      rows: [{ tags: new Set(['x', 'y']) }],
+      sums: new Map(Object.entries({ tea: 1, jam: 2 })),
+    })
+    expect([original(doc).sums instanceof Map, ...original(doc).sums]).toEqual([true, ['tea', 1]])
+    produce(doc, other => void other.rows[0]?.tags.clear())
+    expect(row.tags.size).toBe(2)
+  })
+  expect(JSON.stringify(m.view(Doc, next).sums)).toBe('{"tea":3}')
+})
