@@ -43,9 +43,9 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'text, lists, trees and rich text',
     mayImport: [
       ...toContract,
-      ...['dot-fun', 'dot-map', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
+      ...['dot-fun', 'dot-map', 'long-dot-fun', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
       ...['conflict-rule', 'facets-rows', 'facets-shared', 'row-marks'].map(file => `types/${file}`),
-      ...['carried', 'looks-same', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'shows-same', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
     ],
   },
   'types/versions': {
@@ -64,7 +64,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/reasons',
       'types/shape',
       'types/named-fields',
-      ...['carried', 'dot-fun', 'looks-same', 'presence', 'record-fields', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'dot-fun', 'shows-same', 'presence', 'record-fields', 'view-source'].map(file => `types/${file}`),
       'types/sequences',
       'types/settle',
       'types/versions',

@@ -7,7 +7,7 @@
 import type { AnyCrdt, Restored, Scope, State } from '../types/contract'
 import { shownState } from '../types/contract'
 import { facetsOf } from '../types/facets'
-import { showsSame } from '../types/looks-same'
+import { showsSame } from '../types/shows-same'
 import type { ChangeOptions } from './change'
 import { usable } from './copies'
 import { makeGroup, makeHistory, type UndoGroup, type UndoHistory, usableHistory } from './history'

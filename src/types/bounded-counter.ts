@@ -5,17 +5,21 @@
  * transfer them, so no two replicas spend the same ones. Left out: asking others for rights, which is up to the application.
  */
 import { invariant, show } from '../core/base/error'
-import { memoByIdentity } from '../core/base/memo'
+import { memoByIdentity, once } from '../core/base/memo'
 import { counterMax } from '../core/clock/dot'
 import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import {
   countReplicas,
-  eachReplica,
   emptyReplicaMap,
+  foldReplicasOnce,
   getOf,
+  isLargeMap,
   joinReplicaMaps,
+  mapDifferentReplicas,
   mapReplicas,
+  mapReplicasOnce,
   type ReplicaMap,
+  replicaMapOf,
   setOf,
 } from '../core/clock/replica-map'
 import type { Reader } from '../core/codec/format'
@@ -94,18 +98,16 @@ export function boundedCounter(min = 0): BoundedCounter {
     children: [],
     bottom: emptyReplicaMap(),
     join: (a, b) => joinReplicaMaps(a, b, laterRow),
-    view: memoByIdentity((state: BoundedCounterState) => {
-      const held = [...rightsOf(state)].filter(([, amount]) => amount !== 0).sort(([a], [b]) => (a < b ? -1 : 1))
-      const ids = held.map(([id]) => id)
-      const amounts = held.map(([, amount]) => amount)
-      const value = amounts.reduce((sum, amount) => sum + amount, min)
-      return Object.freeze({ value, rights: recordOf(ids, amounts) as BoundedCounterValue['rights'] })
-    }),
+    view: memoByIdentity((state: BoundedCounterState) => valueOfRows(state, min)),
     edit: editOf,
     clear: () => emptyReplicaMap(),
     alive: state => countReplicas(state) > 0,
     compact: state => state,
-    since: (newer, older) => withBacking(newer, (row, id) => row.at > (getOf(older, id)?.at ?? 0)),
+    since: (newer, older) =>
+      withBacking(
+        newer,
+        mapDifferentReplicas(newer, older, (row, old = noRow) => (row.at > old.at ? row : undefined)).ids,
+      ),
     write: (writer, state) =>
       writeReplicaMap(writer, state, row => {
         writer.uint(row.at)
@@ -120,6 +122,36 @@ export function boundedCounter(min = 0): BoundedCounter {
     },
   }
 }
+
+/** O(log w) for a version after one that was read. With hundreds of writers, `rights` is computed on its first read. */
+function valueOfRows(state: BoundedCounterState, min: number): BoundedCounterValue {
+  const { granted, used } = totalOf(state)
+  // Beyond exact numbers the order of addition matters, and it must be the same everywhere.
+  if (!isLargeMap(state) || Math.abs(min) + granted + used > Number.MAX_SAFE_INTEGER) return wholeValue(state, min)
+  const whole = once(() => wholeValue(state, min))
+  return Object.freeze({
+    value: min + granted - used,
+    get rights() {
+      return whole().rights
+    },
+  })
+}
+
+function wholeValue(state: BoundedCounterState, min: number): BoundedCounterValue {
+  const held = [...rightsOf(state)].filter(([, amount]) => amount !== 0).sort(([a], [b]) => (a < b ? -1 : 1))
+  const ids = held.map(([id]) => id)
+  const amounts = held.map(([, amount]) => amount)
+  const value = amounts.reduce((sum, amount) => sum + amount, min)
+  return Object.freeze({ value, rights: recordOf(ids, amounts) as BoundedCounterValue['rights'] })
+}
+
+type Total = Pick<BoundedCounterRow, 'granted' | 'used'>
+
+function addTotals(totals: readonly Total[]): Total {
+  return totals.reduce((a, b) => ({ granted: a.granted + b.granted, used: a.used + b.used }), noRow)
+}
+
+const totalOf = /* @__PURE__ */ foldReplicasOnce<BoundedCounterRow, Total>(addTotals, addTotals)
 
 function editOf(scope: Scope<BoundedCounterState>): BoundedCounterEdit {
   const spend = (amount: number, write?: (own: BoundedCounterRow) => BoundedCounterRow): Spending => {
@@ -156,40 +188,52 @@ function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterR
   const { writer } = scope
   const state = scope.peek()
   const row: BoundedCounterRow = { ...write(getOf(state, writer) ?? noRow), at: scope.take() }
-  scope.emit(withBacking(setOf(state, writer, row), ({ given }, id) => id === writer || getOf(given, writer)))
+  scope.emit(withBacking(setOf(state, writer, row), [writer, ...receivedBy(state, writer).ids]))
 }
 
 /**
  * The rows that are wanted, and those on which they rest: a row that spends more than its own increments made needs the
  * rows of those who gave it rights. So no delta ever shows a spending without what was spent.
  */
-export function withBacking(
-  state: BoundedCounterState,
-  isWanted: (row: BoundedCounterRow, id: ReplicaId) => unknown,
-): BoundedCounterState {
-  const wanted = new Set<ReplicaId>()
-  const want = (row: BoundedCounterRow, id: ReplicaId): void => {
-    if (wanted.has(id)) return
-    wanted.add(id)
-    if (balanceOf(row) >= 0) return
-    eachReplica(state, (giver, from) => {
-      if (getOf(giver.given, id) !== undefined) want(giver, from)
-    })
+export function withBacking(state: BoundedCounterState, writers: readonly ReplicaId[]): BoundedCounterState {
+  const wanted = new Set(writers)
+  const rows: [ReplicaId, BoundedCounterRow][] = []
+  // The loop also visits what it adds.
+  for (const id of wanted) {
+    const row = getOf(state, id)
+    if (row === undefined) continue
+    rows.push([id, row])
+    if (balanceOf(row) < 0) for (const giver of receivedBy(state, id).ids) wanted.add(giver)
   }
-  eachReplica(state, (row, id) => {
-    if (isWanted(row, id)) want(row, id)
-  })
-  return mapReplicas(state, (row, id) => (wanted.has(id) ? row : undefined))
+  return replicaMapOf(rows)
+}
+
+const giversOf = /* @__PURE__ */ mapReplicasOnce((row: BoundedCounterRow) =>
+  countReplicas(row.given) > 0 ? row : undefined,
+)
+
+/** Returns the amounts that a replica was given, by giver. O(g log w) for g writers that ever transferred. */
+function receivedBy(state: BoundedCounterState, id: ReplicaId): ReplicaMap<number> {
+  return mapReplicas(giversOf(state), ({ given }) => getOf(given, id))
 }
 
 /** The rights that the writer may spend. */
 export function rightsHeld(scope: Scope<BoundedCounterState>): number {
-  return rightsOf(scope.peek()).get(scope.writer) ?? 0
+  const { writer } = scope
+  const state = scope.peek()
+  return receivedBy(state, writer).values.reduce(
+    (sum, amount) => sum + amount,
+    balanceOf(getOf(state, writer) ?? noRow),
+  )
 }
+
+const sumGiven = /* @__PURE__ */ memoByIdentity((given: ReplicaMap<number>) =>
+  given.values.reduce((sum, amount) => sum + amount, 0),
+)
 
 /** The rights of a replica without what others gave it. */
 function balanceOf(row: BoundedCounterRow): number {
-  return row.given.values.reduce((left, amount) => left - amount, row.granted - row.used)
+  return row.granted - row.used - sumGiven(row.given)
 }
 
 /** Returns the rights of each replica. They are negative if it has spent rights that it lacks. */

@@ -29,7 +29,7 @@ import {
 } from './facets-values'
 import { noFacets, reasonsOf } from './reasons'
 
-export { showsSame } from './looks-same'
+export { showsSame } from './shows-same'
 
 // Descriptors are told apart by their tags here, and each function knows its own.
 // biome-ignore lint/suspicious/noExplicitAny: see above

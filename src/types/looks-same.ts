@@ -1,11 +1,7 @@
 /**
  * Tells whether a user could see a difference, for undo.
  */
-import type { Champ } from '../core/collections/champ'
-import { eachDifference } from '../core/collections/champ-diff'
-import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt } from './contract'
-import { isStruct } from './shape'
 
 /** Compares two views, without recursion: a tree can be very deep. */
 export function looksSame(before: unknown, after: unknown): boolean {
@@ -22,24 +18,9 @@ export function looksSame(before: unknown, after: unknown): boolean {
     if (Array.isArray(a) && a.length !== (b as []).length) return false
     const [left, right] = [parts(a), parts(b)]
     if (left.length !== right.length) return false
-    left.forEach((part, i) => pairs.push([part, right[i]] as object[]))
+    for (let i = 0; i < left.length; i++) if (left[i] !== right[i]) pairs.push([left[i], right[i]] as object[])
   }
   return true
-}
-
-/** Compares the views of two states. Looks only at the fields and keys that differ. */
-export function showsSame(type: AnyCrdt, a: unknown, b: unknown): boolean {
-  if (a === b) return true
-  if (type.lens === undefined && isStruct(type))
-    return type.children.every(([, child], i) => showsSame(child, (a as unknown[])[i], (b as unknown[])[i]))
-  if (type.isKeyed !== true) return showsSameWhole(type, a, b)
-  const [x, y] = [type.view(a), type.view(b)] as Partial<ReadonlyMap<Scalar, unknown>>[]
-  if (typeof x?.has !== 'function') return looksSame(x, y)
-  let isSame = true
-  eachDifference(a as Champ<Scalar, unknown>, b as Champ<Scalar, unknown>, key => {
-    isSame &&= x.has?.(key) === y?.has?.(key) && looksSame(x.get?.(key), y?.get?.(key))
-  })
-  return isSame
 }
 
 /** Compares the whole views of two states, and first the length of a text. */

@@ -7,8 +7,10 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { checkValue } from '../core/codec/check-value'
 import { frozenMap } from '../core/codec/frozen-map'
 import type { Json } from '../core/codec/value'
+import { countLeading } from '../core/collections/search'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'
+import { joinLongDotFuns } from './long-dot-fun'
 
 /** The state of `presence`: the filled slots, each with the timestamp of its last write. */
 export type PresenceState<T> = DotFun<T>
@@ -67,7 +69,7 @@ export function presence<T extends Json>(): Presence<T> {
     writeValue: (writer, value) => writer.value(value),
     readValue: reader => reader.value() as T,
   })
-  return { ...type, hasSlots: true }
+  return { ...type, join: joinLongDotFuns, hasSlots: true }
 }
 
 const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
@@ -83,7 +85,10 @@ export function firstStamp(ms: number): Stamp {
 }
 
 export function slotOf<T>(state: PresenceState<T>, id: ReplicaId): PresenceState<T> {
-  return state.filter(entry => entry.id === id)
+  return state.slice(
+    countLeading(state, entry => entry.id < id),
+    countLeading(state, entry => entry.id <= id),
+  )
 }
 
 /** The scope of what the writer itself has written. */

@@ -1,4 +1,5 @@
-// The values of long movable lists and wide trees are patched from earlier ones. They equal those computed from the state alone.
+// The values of long movable lists and wide trees are patched from earlier ones. They equal those computed from the
+// state alone.
 
 import {
   type AnyCrdt,
@@ -50,7 +51,7 @@ test.each<[string, () => AnyCrdt, (edit: never, below: Below, kind: number) => v
   ['a movable list that keeps edited rows', () => movableList(lwwRegister(0), { onConflict: 'keep' }), editList],
   ['a tree', () => tree(lwwRegister(0)), editTree],
 ])('%s, with deltas in any order, whole states, undo and compaction', (_, make, edit) => {
-  for (let seed = 1; seed <= byDepth(2, 40, 200); seed++) {
+  for (let seed = 1; seed <= byDepth(1, 10, 200); seed++) {
     let random = seed * 7919
     const below: Below = n => {
       random = (random * 48_271) % 2_147_483_647

@@ -1,9 +1,9 @@
 /**
  * A readonly array that is made in O(1): entries are looked up one by one, until somebody wants all of them.
  *
- * To everybody else it is a frozen array, and `Array.isArray` says so. Its length, single entries, short slices, and searches and
- * loops that stop early read from a source. Whatever needs more fills it once. Left out: what cannot be done to a Proxy, which is
- * `structuredClone`.
+ * To everybody else it is a frozen array, and `Array.isArray` says so. Its length, single entries, short slices, and
+ * searches and loops that stop early read from a source. Whatever needs more fills it once. Left out: what cannot be
+ * done to a Proxy, which is `structuredClone`.
  */
 
 /** Where the entries come from. */

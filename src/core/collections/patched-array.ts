@@ -1,22 +1,30 @@
 /**
  * Derives the next version of a plain array from the last one, for views that must be real arrays.
  *
- * The engine copies the array in a few nanoseconds per item. Computing every item again takes some hundred times as long.
+ * The engine copies the array in a few nanoseconds per item. Computing every item again takes some hundred times as
+ * long.
  */
 
-/** One item that differs, with its index in the old array and in the new one. An index is -1 where the item is absent. */
+/**
+ * One item that differs, with its index in the old array and in the new one. An index is -1 where the item is absent.
+ */
 export interface ItemChange<Item> {
   readonly from: number
   readonly to: number
   readonly item: Item
 }
 
-/** Returns true if patching is cheaper than building the array again. Each change may shift all items. */
-export function isWorthPatching(items: readonly unknown[], changes: number): boolean {
-  return changes <= Math.min(256, 8 + items.length / 4)
+/**
+ * Returns true if patching is cheaper than visiting `size` items to build the array again. Each change may shift all
+ * items.
+ */
+export function isWorthPatching(size: number, changes: number): boolean {
+  return changes <= Math.min(256, 8 + size / 4)
 }
 
-/** Returns a frozen copy with the changes, or `items` itself if they change nothing. All other items keep their order. */
+/**
+ * Returns a frozen copy with the changes, or `items` itself if they change nothing. All other items keep their order.
+ */
 export function patchedArray<Item>(items: readonly Item[], changes: readonly ItemChange<Item>[]): readonly Item[] {
   if (changes.every(({ from, to, item }) => from === to && (to < 0 || items[to] === item))) return items
   // In V8, `slice` is 30 times slower on a frozen array.

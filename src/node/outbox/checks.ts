@@ -23,7 +23,7 @@ import {
   unwrittenSeeds,
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
-import { showsSame } from '../../types/looks-same'
+import { showsSame } from '../../types/shows-same'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'

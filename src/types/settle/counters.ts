@@ -106,5 +106,5 @@ export function rebaseBounded(
     writer !== id && totals(was, writer) === totals(now, writer) ? known : getOf(state, writer),
   )
   const lacksRights = [state, seen].some(rows => (rightsOf(rows).get(id) ?? 0) < 0)
-  return lacksRights ? undefined : withBacking(state, (_, writer) => getOf(delta, writer) !== undefined)
+  return lacksRights ? undefined : withBacking(state, delta.ids)
 }

@@ -9,6 +9,7 @@ import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../
 import { compareDots, type Dot } from '../../../core/clock/dot'
 import type { ReplicaId } from '../../../core/clock/replica-id'
 import { countReplicas } from '../../../core/clock/replica-map'
+import { countLeading } from '../../../core/collections/search'
 import type { Gap, Seen } from '../../contract'
 import { type ElementRules, mayLose, type PatchCollector } from '../content'
 import { type Editor, edit, finish, flush, isFound, runsOf } from '../editor'
@@ -22,17 +23,14 @@ import { goneOf, type Patch, type Pending, type SequenceState } from '../state'
 import { dotsOfPieces } from '../tombstones'
 import { mapChildren } from './list-revivals'
 
+/** Returns where the patch of an element is, or would be. */
+function indexOfPatch(patches: readonly Patch[], dot: Dot): number {
+  return countLeading(patches, patch => compareDots(patch, dot) < 0)
+}
+
 /** The patch of an element among patches that ascend. */
 function patchOf(patches: readonly Patch[], id: ReplicaId, counter: number): Patch | undefined {
-  let low = 0
-  let high = patches.length
-  const dot: Dot = { id, counter }
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (compareDots(patches[middle] as Patch, dot) < 0) low = middle + 1
-    else high = middle
-  }
-  const found = patches[low]
+  const found = patches[indexOfPatch(patches, { id, counter })]
   return found !== undefined && found.id === id && found.counter === counter ? found : undefined
 }
 
@@ -65,44 +63,60 @@ export function joinEdits<C extends Content>(
 export function joinPendingPatches<C extends Content>(
   this: ElementRules<C>,
   editor: Editor<C>,
-  { patches, pieces }: Pending<C>,
+  pending: Pending<C>,
   absentInA: CausalContext,
   absentInB: CausalContext,
   seenByA: Seen,
   seenByB: Seen,
 ): void {
+  const { patches } = pending
   const own = editor.pending.patches
   if (patches.length === 0 && own.length === 0) return
-  const droppedByA = subtractContexts(absentInA, dotsOfPieces(editor.pending.pieces))
-  const droppedByB = subtractContexts(absentInB, dotsOfPieces(pieces))
-  const kept: Patch[] = []
-  const keep = ({ id, counter }: Dot, old: Patch | undefined, delta: unknown): void => {
-    if (delta === this.nothing) return
-    kept.push(old !== undefined && old.delta === delta ? old : { id, counter, delta })
-  }
+  const droppedByA = withoutPieces(absentInA, editor.pending)
+  const droppedByB = withoutPieces(absentInB, pending)
   flush(editor)
   const gone = goneOf(editor)
-  const taken = new Set<Patch>()
+  const visitsAll = mayLose(seenByB, seenByA) || countReplicas(droppedByB) > 0
+  const parts: (readonly Patch[])[] = []
+  let next = 0
+  let isSame = true
+  const keep = (old: Patch | undefined, { id, counter }: Dot, delta: unknown): void => {
+    if (delta !== (old === undefined ? this.nothing : old.delta)) isSame = false
+    if (delta !== this.nothing) parts.push([old !== undefined && old.delta === delta ? old : { id, counter, delta }])
+  }
+  /** Takes the patches up to an index that only the first version has. A delta leaves them as they are. */
+  const pass = (to: number): void => {
+    const passed = own.slice(next, to)
+    next = to
+    if (!visitsAll) parts.push(passed)
+    else
+      for (const ours of passed)
+        if (hasSeen(droppedByB, ours.id, ours.counter)) keep(ours, ours, this.nothing)
+        else if (!mayLose(seenByB, seenByA)) keep(ours, ours, ours.delta)
+        else keep(ours, ours, this.joinPatches(ours.delta, this.nothing, seenByA, seenByB))
+  }
   for (const patch of patches) {
     const { id, counter, delta } = patch
     if (this.patchPlaced(editor, patch, seenByA, seenByB)) continue
     if (hasSeen(gone, id, counter) || hasSeen(droppedByA, id, counter)) continue
+    pass(indexOfPatch(own, patch))
     const ours = patchOf(own, id, counter)
-    if (ours !== undefined) taken.add(ours)
+    if (ours !== undefined) next++
     const isNews = ours === undefined && !mayLose(seenByA, seenByB)
-    keep(patch, ours, isNews ? delta : this.joinPatches(ours?.delta ?? this.nothing, delta, seenByA, seenByB))
+    keep(ours, patch, isNews ? delta : this.joinPatches(ours?.delta ?? this.nothing, delta, seenByA, seenByB))
   }
-  for (const ours of own) {
-    if (taken.has(ours) || hasSeen(droppedByB, ours.id, ours.counter)) continue
-    const stays = !mayLose(seenByB, seenByA)
-    keep(ours, ours, stays ? ours.delta : this.joinPatches(ours.delta, this.nothing, seenByA, seenByB))
-  }
-  kept.sort(compareDots)
-  if (kept.length === own.length && kept.every((patch, i) => patch === own[i])) return
+  pass(own.length)
+  if (isSame) return
+  // `concat` copies much faster than `flat`, but takes a limited number of arguments.
+  const kept = parts.length < 100 ? ([] as Patch[]).concat(...parts) : parts.flat()
   if (kept.length > 0) indexPendingDeletes(editor)
   // Where nothing is placed and nothing waits it follows from the deletions.
   else if (isEmptyTree(editor.path.root)) withPending(editor, { gone: null })
   withPending(editor, { patches: kept })
+}
+
+function withoutPieces<C extends Content>(dots: CausalContext, { pieces }: Pending<C>): CausalContext {
+  return countReplicas(dots) === 0 ? dots : subtractContexts(dots, dotsOfPieces(pieces))
 }
 
 /** Forgets the patches of elements that were joined with them. */

@@ -1,7 +1,8 @@
 /**
  * Converts between the indices of a movable list's elements and those of its slots, some of which are hidden.
  *
- * The hidden slots of a state are cached in list order and handed on with each join. A conversion is O(log h · log n) for h of them.
+ * The hidden slots of a state are cached in list order and handed on with each join. A conversion is O(log h · log n)
+ * for h of them.
  */
 
 import { compareDots, type Dot } from '../../../core/clock/dot'
@@ -28,7 +29,10 @@ interface Hidden {
 const known = /* @__PURE__ */ new WeakMap<MovableListState, Hidden>()
 const none: Sorted = /* @__PURE__ */ bTree<Dot, null>({ zero: null, of: () => null, plus: () => null })
 
-/** Beyond this many unsorted slots, a join sorts them in. If as many still wait, the next edit looks at all elements again. */
+/**
+ * Beyond this many unsorted slots, a join sorts them in. If as many still wait, the next edit looks at all elements
+ * again.
+ */
 const unsortedMax = 64
 
 /** Returns the index of a slot among all that stand, or -1. */

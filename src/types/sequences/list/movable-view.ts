@@ -25,7 +25,10 @@ export interface MovableView {
   link(older: MovableListState, newer: MovableListState): void
 }
 
-/** Creates the view of lists of one child type. A version with k changed elements costs O(k log n) and one copy of the array. */
+/**
+ * Creates the view of lists of one child type. A version with k changed elements costs O(k log n) and one copy of the
+ * array.
+ */
 export function movableView(child: AnyCausalCrdt): MovableView {
   /** For each state, itself or its nearest ancestor whose value was read. */
   const nearest = new WeakMap<MovableListState, Shown>()
@@ -58,7 +61,7 @@ function patchedItems(
   const [waited, waiting] = [slotsOf(last.state).pending.pieces, slotsOf(state).pending.pieces]
   for (const { id, counter, content } of [...unsharedItems(waited, waiting), ...unsharedItems(waiting, waited)])
     content?.forEach((held, i) => keys.add(keyOfSlot(held, { id, counter: counter + i })))
-  if (!isWorthPatching(last.items, keys.size)) return undefined
+  if (!isWorthPatching(slotsOf(state).root.visible, keys.size)) return undefined
   const changes = [...keys].map(key => {
     const to = indexOfKey(state, key)
     return { from: indexOfKey(last.state, key), to, item: to < 0 ? undefined : itemOf(key) }

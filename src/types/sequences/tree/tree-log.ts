@@ -1,8 +1,9 @@
 /**
  * The moves of a tree, kept for each node in the order in which they take effect.
  *
- * A move takes effect unless it would put a node below itself, which only earlier moves of the new parent and its ancestors decide.
- * So a late move can change the outcome only for nodes that are above its node at some later time. Only their moves are replayed.
+ * A move takes effect unless it would put a node below itself, which only earlier moves of the new parent and its
+ * ancestors decide. So a late move can change the outcome only for nodes that are above its node at some later time.
+ * Only their moves are replayed.
  *
  * Source: Kleppmann, Mulligan, Gomes & Beresford (IEEE TPDS 2021), section 3. They undo and redo all later moves.
  */
@@ -29,8 +30,8 @@ interface History {
 export type Placed = Champ<NodeId, Op>
 
 /**
- * Returns the log without the moves `gone` and with the moves `come`. O((k + l) d log n) at depth d, for k moves that differ and l
- * later moves of their nodes and of the ancestors of those.
+ * Returns the log without the moves `gone` and with the moves `come`. O((k + l) d log n) at depth d, for k moves that
+ * differ and l later moves of their nodes and of the ancestors of those.
  */
 export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
   const changed = gone.concat(come)
@@ -45,7 +46,8 @@ export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly 
   }
   const ops = come.slice()
   if (log !== null && compareOps(first, log.last) <= 0) {
-    // Rewinds the changed nodes, and every node that is above one of them from `first` on. The loop also visits what it adds.
+    // Rewinds the changed nodes, and every node that is above one of them from `first` on. The loop also visits what it
+    // adds.
     const affected = new Set<Place>(changed.flatMap(op => [op.node, op.parent]))
     for (const node of affected) {
       if (typeof node !== 'string') continue

@@ -16,9 +16,9 @@ import {
   emptyDotFun,
   hasLive,
   isLive,
-  joinDotFuns,
   removeLive,
 } from '../../dot-fun'
+import { joinLongDotFuns } from '../../long-dot-fun'
 import { makeStep, type Position, type Step } from './tree-position'
 
 /** The id of a tree node, such as `3@alice`. */
@@ -69,8 +69,11 @@ export function compareOps(a: Op, b: Op): number {
 
 /** Adds to two lists what has come to the moves of a node and what has gone. */
 export function compareMoves(node: NodeId, old: Moves, now: Moves, gone: Op[], come: Op[]): void {
+  if (old === now) return
   let i = 0
-  let j = 0
+  // Most versions only add a move at the end.
+  while (i < old.length && old[i] === now[i]) i++
+  let j = i
   while (i < old.length || j < now.length) {
     const a = old[i]
     const b = now[j]
@@ -96,7 +99,7 @@ export const movesType: Crdt<Moves, null, null, 'causal'> = {
   kind: 'causal',
   children: [],
   bottom: emptyDotFun(),
-  join: joinDotFuns,
+  join: joinLongDotFuns,
   view: () => null,
   edit: () => null,
   clear: removeLive,

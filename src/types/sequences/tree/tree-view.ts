@@ -113,7 +113,10 @@ function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[
   )
 }
 
-/** The nodes that differ from those of `last` or stand above such, children before their parents. `below` has them by old and new parent. */
+/**
+ * The nodes that differ from those of `last` or stand above such, children before their parents. `below` has them by
+ * old and new parent.
+ */
 function changedNodes(
   shape: Shape,
   last: Seen | null,
@@ -161,7 +164,7 @@ function siblingsOf(
 ): Siblings {
   const nodeAt = (node: NodeId) => champGet(nodes, node) as TreeNode<unknown>
   // The children of a node can arrive before it, and then no array holds them.
-  if (last === null || bTreeSize(rowOf(last, place)) !== were.length || !isWorthPatching(were, changed.length)) {
+  if (last === null || bTreeSize(rowOf(last, place)) !== were.length || !isWorthPatching(were.length, changed.length)) {
     const all = childrenOf(shape, place).map(({ node }) => nodeAt(node))
     return sameItems(were, all) ? were : all
   }
