@@ -1,7 +1,6 @@
 import { playwright } from '@vitest/browser-playwright'
 import { defineConfig } from 'vitest/config'
-// @ts-expect-error A script, which has no types.
-import { chromium } from './scripts/chromium.mjs'
+import { launchOptions } from './scripts/chromium.mjs'
 import { alias } from './vitest.config.ts'
 
 // What only a browser has: IndexedDB, Web Locks, channels between tabs. `npm run test:browser`.
@@ -18,18 +17,13 @@ export default defineConfig({
       headless: true,
       screenshotFailures: false,
       provider: playwright({
-        launchOptions: {
-          executablePath: chromium,
-          args: [
-            '--no-sandbox',
-            '--disable-gpu',
-            '--disable-quic',
-            '--no-first-run',
-            '--disable-background-networking',
-            '--disable-component-update',
-            '--disable-sync',
-          ],
-        },
+        launchOptions: launchOptions(
+          '--disable-quic',
+          '--no-first-run',
+          '--disable-background-networking',
+          '--disable-component-update',
+          '--disable-sync',
+        ),
       }),
       instances: [{ browser: 'chromium' }],
     },

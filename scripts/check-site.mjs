@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium as browserType } from 'playwright'
-import { chromium } from './chromium.mjs'
+import { launchOptions } from './chromium.mjs'
 import { root } from './ensure-install.mjs'
 import { contentOf } from './site/page-content.mjs'
 
@@ -26,7 +26,7 @@ const options = {
   'meldkit/functions/list': ['onConflict', 'delete'],
 }
 
-const browser = await browserType.launch({ executablePath: chromium })
+const browser = await browserType.launch(launchOptions())
 try {
   const page = await browser.newPage({ viewport: { width: 360, height: 740 } })
   const errors = []

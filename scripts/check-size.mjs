@@ -11,7 +11,7 @@ import { build as esbuild } from 'esbuild'
 import playwright from 'playwright'
 import { build as vite } from 'vite'
 import { ensureBuilt } from './build.mjs'
-import { chromium } from './chromium.mjs'
+import { chromium, launchOptions } from './chromium.mjs'
 import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
@@ -79,7 +79,7 @@ for (const file of ['package.json', 'tsconfig.json']) writeFileSync(join(folder,
 for (const path of ['package.json', 'dist'])
   cpSync(join(root, path), join(folder, 'node_modules', 'meldkit', path), { recursive: true })
 
-const browser = await playwright.chromium.launch({ executablePath: chromium })
+const browser = await playwright.chromium.launch(launchOptions())
 const table = {}
 try {
   for (const application of applications) {

@@ -10,3 +10,20 @@ export const chromium =
   names
     .flatMap(name => (process.env.PATH ?? '').split(delimiter).map(folder => join(folder, name)))
     .find(path => existsSync(path))
+
+/** Each window would load two pages for its address bar, which nobody sees and which cost a second of processor time. */
+const addressBar = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup']
+
+/** What Playwright turns off on its own. Chromium reads only the last `--disable-features`, so ours must repeat it. */
+const ofPlaywright = [
+  ...['AimEnabled', 'AvoidCorsURLLoaderRestartOnRedirect', 'AvoidUnnecessaryBeforeUnloadCheckSync'],
+  ...['DestroyProfileOnBrowserClose', 'HttpsFirstBalancedModeAutoEnable', 'HttpsUpgrades', 'LensOverlay'],
+  ...['MediaRouter', 'NetworkTimeServiceQuerying', 'OptimizationHints', 'PaintHolding', 'PreconnectToSearch'],
+  ...['TcpPortRandomizationWin', 'ThirdPartyStoragePartitioning'],
+]
+
+/** Returns the options of Playwright's `launch`, with more arguments for the browser. */
+export const launchOptions = (...more) => ({
+  executablePath: chromium,
+  args: ['--no-sandbox', '--disable-gpu', `--disable-features=${[...addressBar, ...ofPlaywright]}`, ...more],
+})
