@@ -57,7 +57,9 @@ function asArrow(node, text) {
 }
 
 /** Returns the nodes of a syntax tree, without those inside the `skipped` types. */
-function nodesIn(node, skipped) {
-  if (typeof node !== 'object' || node === null || skipped?.test(node.type)) return []
-  return [node, ...Object.values(node).flatMap(child => nodesIn(child, skipped))]
+function nodesIn(node, skipped, found = []) {
+  if (typeof node !== 'object' || node === null || skipped?.test(node.type)) return found
+  found.push(node)
+  for (const key in node) nodesIn(node[key], skipped, found)
+  return found
 }

@@ -1,7 +1,7 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
-// - The code is published once, as ES modules (scripts/link.mjs). `require` gets the same modules (scripts/common-js.cjs), so that a program that uses
-//   both has one copy of each class.
+// - The code is published as ES modules (scripts/link.mjs), for bundlers and in dist/node/ for Node. `require` gets the same modules
+//   (scripts/common-js.cjs), so that a program that uses both has one copy of each class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
 
 import { spawnSync } from 'node:child_process'
@@ -131,9 +131,11 @@ function writeOtherFormats() {
   copyFileSync(join(root, 'scripts', 'common-js.cjs'), join(output, 'shared', 'common-js.cjs'))
   for (const name of Object.keys(entries).map(distName)) {
     const file = `./${name.split('/').at(-1)}`
-    const loader = `${name.includes('/') ? '..' : '.'}/shared/common-js.cjs`
-    // The inner `require` is spelled out for bundlers.
-    write(`${name}.cjs`, `module.exports = require('${loader}')(() => require('${file}.js'), '${name}.js')\n`)
+    for (const path of [name, `node/${name}`]) {
+      const loader = `${'../'.repeat(path.split('/').length - 1) || './'}shared/common-js.cjs`
+      // The inner `require` is spelled out for bundlers.
+      write(`${path}.cjs`, `module.exports = require('${loader}')(() => require('${file}.js'), '${path}.js')\n`)
+    }
     // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES modules need their
     // own import of them.
     const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
@@ -141,7 +143,8 @@ function writeOtherFormats() {
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
   }
   // Tells frameworks that hooks run in browsers; bundling drops such a line.
-  for (const file of ['react.js', 'react.cjs']) write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)
+  for (const file of ['react.js', 'react.cjs', 'node/react.js', 'node/react.cjs'])
+    write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await build()

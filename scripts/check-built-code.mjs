@@ -3,13 +3,14 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
 
-/** Throws unless a store that declares none of the built-in types merges and forwards them all. */
-export async function checkBuiltTypes() {
-  const m = await import('meldkit')
-  const { open } = await import('meldkit/store')
+/** Throws unless a store that declares none of the built-in types merges and forwards them all. `dist` has the entry points. */
+export async function checkBuiltTypes(dist) {
+  const m = await import(pathToFileURL(join(dist, 'index.js')))
+  const { open } = await import(pathToFileURL(join(dist, 'store.js')))
   const add = (edit, n) => edit.add(n)
   const set = (edit, n) => edit.set(n)
   const put = (edit, n) => edit.set(`key ${n}`, n)

@@ -6,15 +6,19 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
+import { distName } from './entries.mjs'
 
-const schedules = 30
-
-/** Throws if a schedule goes wrong. */
-export async function checkBuiltModel() {
-  const lazy = join(root, 'dist', 'lazy')
+/** Throws if a schedule goes wrong. `dist` has the entry points. */
+export async function checkBuiltModel(dist, schedules) {
+  const lazy = join(dist, 'lazy')
   // Virtual time does not wait for files.
   const imports = readdirSync(lazy).map(name => `await import(${JSON.stringify(pathToFileURL(join(lazy, name)).href)})`)
-  // Below the project, `meldkit` resolves through our `exports` to dist/.
+  const toDist = ({ onResolve }) =>
+    onResolve({ filter: /^meldkit\b/ }, ({ path }) => ({
+      path: pathToFileURL(join(dist, `${distName(path)}.js`)).href,
+      external: true,
+    }))
+  // Below the project, so that other packages are found.
   const outfile = join(root, '.generated', 'model.mjs')
   await build({
     entryPoints: [join(root, 'test', 'outbox', 'soak.ts')],
@@ -23,8 +27,8 @@ export async function checkBuiltModel() {
     format: 'esm',
     platform: 'node',
     packages: 'external',
-    // Without the paths of tsconfig.json, `meldkit` is a package.
     tsconfigRaw: {},
+    plugins: [{ name: 'to-dist', setup: toDist }],
     banner: { js: imports.join('\n') },
     logLevel: 'error',
   })

@@ -34,7 +34,6 @@ async function check() {
   console.log(`The package has ${checkSize(packed)}.`)
   const files = await examplesIn(packed.installed)
   const clone = join(folder, 'clone')
-  run('git clone', 'git', ['clone', '--quiet', root, clone])
 
   const npm = (project, ...args) => npmIn(project, ['install', '--silent', '--prefer-offline', ...args])
   const ways = {
@@ -44,6 +43,7 @@ async function check() {
     'npm, git URL': project => npm(project, '--allow-git=root', `git+${pathToFileURL(clone)}`),
   }
   if (process.argv.includes('--tarballs')) delete ways['npm, git URL']
+  else run('git clone', 'git', ['clone', '--quiet', root, clone])
   const projects = []
   for (const [way, install] of Object.entries(ways)) {
     const started = performance.now()

@@ -4,15 +4,16 @@
 // pages name, those in hover texts, and the starter.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { checkBuiltMessages, checkBuiltTypes } from './check-built-code.mjs'
 import { checkBuiltModel } from './check-built-model.mjs'
 import { typeErrorsOf } from './check-hover-examples.mjs'
 import { checkNames } from './check-names.mjs'
+import { checkNodeFiles } from './check-node-files.mjs'
 import { exampleProblems, tryStarter } from './check-packed-examples.mjs'
 import { root } from './ensure-install.mjs'
-import { onlyEs } from './entries.mjs'
+import { distName, onlyEs } from './entries.mjs'
 import { packInto } from './pack.mjs'
 import { importTs } from './run-ts.mjs'
 
@@ -20,35 +21,49 @@ const reports = join(root, '.reports')
 const folder = join(reports, 'package')
 const { tarball, installed, entries } = packInto(folder)
 renameSync(tarball, join(reports, 'package.tgz'))
+// Otherwise `meldkit` would mean this project, which has that name.
+writeFileSync(join(folder, 'package.json'), '{}')
 
 /** Loads each entry point, and opens a store that loads more code. */
-const program = (load, ids = entries) => `(async () => {
-  for (const id of ${JSON.stringify(ids)}) ${load}(id)
-  const { merge, register, strong, text } = ${load}('meldkit')
+const program = (load, ids, pathOf) => `(async () => {
+  for (const id of ${JSON.stringify(ids.map(pathOf))}) ${load}(id)
+  const { merge, register, strong, text } = ${load}('${pathOf('meldkit')}')
   const names = [text.name, merge.name].join()
   if (names !== 'text,merge') throw new Error('Error messages would name ' + names)
-  const store = await (${load}('meldkit/store')).open({ seats: strong(register(1)) })
+  const store = await (${load}('${pathOf('meldkit/store')}')).open({ seats: strong(register(1)) })
   const outcome = await store.seats.update(seats => seats + 1)
   if (outcome.value !== 2) throw new Error(JSON.stringify(outcome))
   await store.close()
 })()`
-const required = ids => ['--input-type=commonjs', '-e', program('require', ids)]
 const withCommonJs = entries.filter(id => !onlyEs.includes(id))
-run('import', ['--input-type=module', '-e', program('await import')])
-run('require', required(entries))
-run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required(withCommonJs)])
+/** What loaders without the condition `node` get, such as Jest's for jsdom. */
+const otherFile = ending => id => `./node_modules/meldkit/dist/${distName(id)}.${ending}`
+for (const [es, commonJs] of [
+  [id => id, id => id],
+  [otherFile('js'), otherFile('cjs')],
+]) {
+  const required = ids => ['--input-type=commonjs', '-e', program('require', ids, commonJs)]
+  run('import', ['--input-type=module', '-e', program('await import', entries, es)])
+  run('require', required(entries))
+  run('require where ES modules cannot be required', ['--no-experimental-require-module', ...required(withCommonJs)])
+}
 run('the command', [join(installed, 'dist', 'cli.js'), '--version'])
 console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
+console.log(`Node loads one copy, and few files in each step: ${checkNodeFiles(folder, entries).join(', ')}.`)
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
 // A lazy module with an import can deadlock a top-level `await open(…)`: see scripts/lazy-modules.mjs.
-for (const file of readdirSync(join(installed, 'dist', 'lazy')))
-  if (/^import\b|\bimport\(/m.test(readFileSync(join(installed, 'dist', 'lazy', file), 'utf8')))
-    throw new Error(`dist/lazy/${file} imports another module.`)
+const [forBundlers, forNode] = [join(installed, 'dist'), join(installed, 'dist', 'node')]
+for (const lazy of [join(forBundlers, 'lazy'), join(forNode, 'lazy')])
+  for (const file of readdirSync(lazy))
+    if (/^import\b|\bimport\(/m.test(readFileSync(join(lazy, file), 'utf8')))
+      throw new Error(`${join(lazy, file)} imports another module.`)
 
-await checkBuiltModel()
+await checkBuiltModel(forBundlers, 30)
+// Its lazy modules copy much less, and the checks of releases and runtimes run it too.
+await checkBuiltModel(forNode, 6)
 console.log('The outbox model passes on dist/.')
-await checkBuiltTypes()
+for (const dist of [forBundlers, forNode]) await checkBuiltTypes(dist)
 await checkBuiltMessages(folder)
 console.log('dist/ forwards all types as unknown fields, and only production bundles have short messages.')
 

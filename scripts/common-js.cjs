@@ -2,7 +2,7 @@
 //
 // Node requires ES modules itself since 20.19 and 22.12. Other CommonJS loaders refuse them, such as Jest's and those of older
 // versions. For these the published files are loaded as CommonJS: the build writes imports and exports in a few forms only, each
-// on lines of its own, and they are replaced here. Shipping a second copy of the code would double the size of the package.
+// on lines of its own, and they are replaced here. Shipping them as CommonJS too would double the size of the code.
 
 const loaded = new Map()
 /** Under another name, since bundlers follow `require` itself and warn where it is called with a variable. */

@@ -7,10 +7,10 @@ import { root } from './ensure-install.mjs'
 import { distName, entries, mapEntries } from './entries.mjs'
 
 const exports = mapEntries(name => {
-  const file = `./dist/${distName(name)}`
+  const [file, forNode] = [`./dist/${distName(name)}`, `./dist/node/${distName(name)}`]
   const conditions = {
-    import: { types: `${file}.d.ts`, default: `${file}.js` },
-    require: { types: `${file}.d.cts`, default: `${file}.cjs` },
+    import: { types: `${file}.d.ts`, node: `${forNode}.js`, default: `${file}.js` },
+    require: { types: `${file}.d.cts`, node: `${forNode}.cjs`, default: `${file}.cjs` },
   }
   return [name.replace('meldkit', '.'), conditions]
 })

@@ -21,24 +21,23 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
  * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it `loads` in turn.
- * `published` are the statements that entry points need.
+ * `published` are the statements that entry points need, and `loaded` those of them that lazy code takes as arguments.
  *
  * The modules that a store loads share hundreds of names. They all take one array from `$shared`, which this adds to the program.
  *
  * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the published code and is
  * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
  */
-export function lazyModules({ statements, declared, exportsOf }, open, published) {
-  const ofOpen = reach([open])
+export function lazyModules({ statements, declared, exportsOf, open, published }, loaded) {
   const exportedBy = source => [...exportsOf.get(source).values()].map(local => declared.get(local))
   const singles = [...reach(importsOf(statements).flatMap(exportedBy))].filter(
-    statement => published.has(statement) && !ofOpen.has(statement) && canBeSingle(statement),
+    statement => published.has(statement) && !loaded.has(statement) && canBeSingle(statement),
   )
-  const kernel = new Set([...ofOpen, addSingles(singles, statements, declared)])
+  const kernel = new Set([...loaded, addSingles(singles, statements, declared)])
   const taken = new Set(published)
   const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
   const modules = new Map()
-  const ofStore = importsOf(kernel)
+  const ofStore = importsOf(reach([open]))
   const listed = new Set()
 
   /** `shared` are the statements that the importer has. */
@@ -112,13 +111,28 @@ function linkCall(loading, { parameters, loads }, loaderOf) {
   return `${loading}.then(($) => $.link(${[...values, ...loads.map(loaderOf)].join(', ')}))`
 }
 
-/** Makes each `import()` of a published statement call the function of that module. `pathOf` returns the specifier of a source. */
-export function linkImports(statement, modules, declared, pathOf) {
-  const importOf = source => `import("${pathOf(source)}")`
+/** Makes each `import()` of a published statement call the function of that module. */
+export function linkImports(statement, modules, declared) {
+  const importOf = source => `import("${source}")`
   statement.text = statement.text.replace(lazyImport, (_, source) => {
     const { parameters } = modules.get(source)
     statement.uses.push(...parameters)
     statement.needs.push(...parameters.map(name => declared.get(name)))
     return linkCall(importOf(source), modules.get(source), each => `() => ${importOf(each)}`)
   })
+}
+
+/** Replaces the source in each `import()` of some code. `specifierOf` returns a string literal. */
+export const withLazyPaths = (code, specifierOf) =>
+  code.replace(lazyImport, (_, source) => `import(${specifierOf(source)})`)
+
+/** Makes each lazy module include the modules that it would load in turn, such as all types. */
+export function includeInnerImports({ statements, declared, exportsOf, published }) {
+  for (const statement of statements.filter(statement => !published.has(statement)))
+    statement.text = statement.text.replace(lazyImport, (_, source) => {
+      const exported = [...exportsOf.get(source)]
+      statement.uses.push(...exported.map(([, local]) => local))
+      statement.needs.push(...exported.map(([, local]) => declared.get(local)))
+      return `Promise.resolve({ ${exported.map(([name, local]) => `${name}: ${local}`).join(', ')} })`
+    })
 }

@@ -1,4 +1,6 @@
-// Makes the ES modules of dist/. Statements that the same entry points need share a file, with the imports and exports that it needs.
+// Makes the ES modules of dist/, once for bundlers and once for Node.
+//
+// Statements that the same entry points need share a file, with the imports and exports that it needs.
 // scripts/common-js.cjs relies on the form of these lines.
 
 import { posix } from 'node:path'
@@ -6,69 +8,130 @@ import { parseAst } from 'rollup/parseAst'
 import { arrange } from './arrange.mjs'
 import { command, distName, entries } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
-import { lazyModules, linkImports } from './lazy-modules.mjs'
+import { includeInnerImports, lazyModules, linkImports, withLazyPaths } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
 import { compile, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
-  const program = parse(inlineConstants(await compile()))
-  const { statements, declared, exportsOf } = program
-  const sources = Object.values(entries)
-  for (const [name, local] of sources.flatMap(source => [...exportsOf.get(source)]))
-    keepName(declared.get(local), local, name)
-  const roots = [
-    ...sources.map(source => [...exportsOf.get(source).values()].map(name => declared.get(name))),
-    statements.filter(({ source }) => source === command),
-  ]
-  const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
-  const published = reach(roots.flat())
-  const later = lazyModules(program, open, published)
-  for (const statement of published) {
-    linkImports(statement, later, declared, source => `../${lazyPath(source)}`)
-    addShortMessages(statement, declared)
-  }
-  hideHelpers(published, roots.flat(), declared)
+  const code = inlineConstants(await compile())
+  return new Map([...forBundlers(programOf(code)), ...forNode(programOf(code))])
+}
 
-  const files = new Map()
-  for (const [name, source] of Object.entries(entries))
-    addFile(files, distName(name), { exports: exportsOf.get(source) })
-  const homes = new Map()
-  for (const chunk of chunksOf(statements, roots, reach([open]))) {
-    const { source } = chunk.at(-1)
-    const file = addFile(files, source === command ? 'cli' : `shared/${shortName(source)}`, { statements: chunk })
-    for (const name of chunk.flatMap(({ names }) => names)) homes.set(name, file)
-  }
-  for (const file of files.values()) file.imports = connect(file, homes, declared)
-  const checked = new Set()
-  for (const file of files.values()) checkOrder(file, checked)
-  return new Map([
-    ...[...files].map(([path, file]) => [path, withTabs(print(file))]),
-    ...[...later].map(([source, { text }]) => [lazyPath(source), withTabs(text)]),
-    ...messageModules,
-  ])
+/** Parses the code, and adds the statements that each entry point and the command need directly: their `roots`. */
+function programOf(code) {
+  const program = parse(code)
+  const { statements, declared, exportsOf } = program
+  for (const [name, local] of Object.values(entries).flatMap(source => [...exportsOf.get(source)]))
+    keepName(declared.get(local), local, name)
+  const exportedBy = source => [...exportsOf.get(source).values()].map(name => declared.get(name))
+  const roots = new Map(Object.entries(entries).map(([name, source]) => [name, exportedBy(source)]))
+  roots.set(
+    command,
+    statements.filter(({ source }) => source === command),
+  )
+  const open = declared.get(exportsOf.get(entries['meldkit/store']).get('open'))
+  return { ...program, roots, open, published: reach([...roots.values()].flat()) }
 }
 
 /** All that a store needs of these folders shares one file. `core/base` stays apart, since small entry points need only that. */
 const primitives = /^src\/(core\/(collections|clock|codec)|types|replica)\//
 
 /**
- * Groups the statements by the roots that need them, so the groups form no cycles.
+ * Many small files, which a bundler can move out of the first load one by one, and code that compresses well.
  *
  * Bundlers keep the order of files, and related code compresses better side by side. So the `kernel`, which `open` needs, is split less.
  */
-function chunksOf(statements, roots, kernel) {
-  const needsMost = all => [...kernel].filter(statement => all.has(statement)).length > kernel.size / 2
-  const reached = roots.map(reach).map(all => (needsMost(all) ? new Set([...all, ...kernel]) : all))
-  const chunks = new Map()
-  for (const statement of statements) {
-    const isPrimitive = kernel.has(statement) && primitives.test(statement.source)
-    const key = isPrimitive ? 'primitives' : reached.flatMap((all, i) => (all.has(statement) ? i : [])).join()
-    if (!chunks.has(key)) chunks.set(key, [])
-    chunks.get(key).push(statement)
+function forBundlers(program) {
+  const { statements, declared, roots, open, published } = program
+  const later = lazyModules(program, reach([open]))
+  for (const statement of published) {
+    linkImports(statement, later, declared)
+    addShortMessages(statement, declared)
   }
-  chunks.delete('')
-  return chunks.values()
+  hideHelpers(published, [...roots.values()].flat(), declared)
+
+  const kernel = reach([open])
+  const needsMost = all => [...kernel].filter(statement => all.has(statement)).length > kernel.size / 2
+  const reached = [...roots.values()].map(reach).map(all => (needsMost(all) ? new Set([...all, ...kernel]) : all))
+  const chunks = groupsOf(statements, statement =>
+    kernel.has(statement) && primitives.test(statement.source)
+      ? 'primitives'
+      : reached.flatMap((all, i) => (all.has(statement) ? i : [])).join(),
+  )
+  const files = entryFiles(program, '')
+  for (const chunk of chunks.values()) {
+    const { source } = chunk.at(-1)
+    if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: chunk })
+  }
+  return [...modulesOf(files, later, '', declared, arrange), ...messageModules]
+}
+
+/** Small entry points that are used without `meldkit`, and must not wait for all of it. */
+const standalone = ['meldkit/clocks', 'meldkit/collections', 'meldkit/quorum']
+
+/**
+ * A few large files, since Node takes a millisecond or two for each. Functions stay declarations: V8 only skims those until they are
+ * called, while it parses each arrow function of a module in full. Messages have no short form.
+ */
+function forNode(program) {
+  const { statements, declared, roots, published } = program
+  const neededBy = names => reach(names.flatMap(name => roots.get(name)))
+  includeInnerImports(program)
+  const later = lazyModules(program, neededBy(['meldkit', 'meldkit/store']))
+  for (const statement of published) linkImports(statement, later, declared)
+
+  const base = reach([
+    ...neededBy(standalone),
+    ...[...published].filter(({ source }) => /^src\/core\/base\//.test(source)),
+  ])
+  const main = neededBy(['meldkit', 'meldkit/store'])
+  const reached = [...roots].map(([name, some]) => [name, reach(some)])
+  const chunks = groupsOf(statements, statement => {
+    if (base.has(statement)) return 'base'
+    return main.has(statement) ? 'main' : reached.flatMap(([name, all]) => (all.has(statement) ? name : [])).join()
+  })
+  const files = entryFiles(program, 'node/')
+  for (const [key, chunk] of chunks) {
+    const name = key.includes(',') ? shortName(chunk.at(-1).source) : key
+    if (key in entries) files.get(`node/${distName(key)}.js`).statements = chunk
+    else addFile(files, key === command ? 'cli' : `node/shared/${name}`, { statements: chunk })
+  }
+  return modulesOf(files, later, 'node/', declared, statements => statements)
+}
+
+/** Groups the statements by their key, without those whose key is empty. Groups by the roots that need them form no cycles. */
+function groupsOf(statements, keyOf) {
+  const groups = new Map()
+  for (const statement of statements) {
+    const key = keyOf(statement)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key).push(statement)
+  }
+  groups.delete('')
+  return groups
+}
+
+function entryFiles({ exportsOf }, folder) {
+  const files = new Map()
+  for (const [name, source] of Object.entries(entries))
+    addFile(files, folder + distName(name), { exports: exportsOf.get(source) })
+  return files
+}
+
+/** Returns the path and text of each file and each lazy module. `order` arranges the statements of a file. */
+function modulesOf(files, later, folder, declared, order) {
+  const homes = new Map()
+  for (const file of files.values())
+    for (const name of file.statements.flatMap(({ names }) => names)) homes.set(name, file)
+  for (const file of files.values()) file.imports = connect(file, homes, declared)
+  const checked = new Set()
+  for (const file of files.values()) checkOrder(file, checked)
+  const textOf = file => withLazyPaths(print(file, order), source => specifier(file, folder + lazyPath(source)))
+  return [
+    ...[...files].map(([path, file]) => [path, withTabs(textOf(file))]),
+    ...[...later].map(([source, { text }]) => [folder + lazyPath(source), withTabs(text)]),
+  ]
 }
 
 /** Throws if files import each other: one of them would run before its constants are set. */
@@ -121,14 +184,9 @@ function connect(file, homes, declared) {
   return lines
 }
 
-function print({ imports, statements, exports }) {
+function print({ imports, statements, exports }, order) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  const isCommand = statements.some(({ source }) => source === command)
-  return [
-    ...imports,
-    textOfAll(isCommand ? statements : arrange(statements)),
-    `export { ${names.sort().join(', ')} };\n`,
-  ].join('\n')
+  return [...imports, textOfAll(order(statements)), `export { ${names.sort().join(', ')} };\n`].join('\n')
 }
 
 /** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */
@@ -139,9 +197,10 @@ function withTabs(code) {
   )
 }
 
-function templateTextsIn(node) {
-  if (typeof node !== 'object' || node === null) return []
-  return node.type === 'TemplateElement' ? [node] : Object.values(node).flatMap(templateTextsIn)
+function templateTextsIn(node, found = []) {
+  if (node?.type === 'TemplateElement') found.push(node)
+  else if (typeof node === 'object') for (const key in node) templateTextsIn(node[key], found)
+  return found
 }
 
 const specifier = (file, path) => `"${posix.relative(posix.dirname(file.path), path).replace(/^(?!\.)/, './')}"`
