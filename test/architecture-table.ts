@@ -41,6 +41,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec, classes: ['view-source'] },
   'types/sequences': {
     holds: 'text, lists, trees and rich text',
+    classes: ['edit-delta', 'tail'],
     mayImport: [
       ...toContract,
       ...['dot-fun', 'dot-map', 'long-dot-fun', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),

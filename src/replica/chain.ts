@@ -17,7 +17,6 @@ import {
   joinReplicaMaps,
   mapReplicas,
   type ReplicaMap,
-  setOf,
 } from '../core/clock/replica-map'
 import { countLeading } from '../core/collections/search'
 
@@ -80,8 +79,6 @@ export function emptyChains(): Chains {
  */
 export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   return joinReplicaMaps(a, b, (ours, theirs, id) => {
-    const grown = follow(id, ours, theirs, seen)
-    if (grown !== undefined) return grown
     // Deltas that arrive out of order leave many runs. Only the marks of the runs that `theirs` reaches can change.
     const all = getOf(seen, id) ?? []
     const [first, last] = [theirs[0]?.counter ?? 0, theirs.at(-1)?.counter ?? 0]
@@ -95,45 +92,20 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   })
 }
 
-/** The marks after one more change of a writer, whose dots are now `runs` and whose change began at `from`. O(log w). */
-export function extendChain(chains: Chains, id: ReplicaId, mark: Mark, from: number, runs: Runs): Chains {
-  const marks = getOf(chains, id)
-  const last = marks === undefined ? undefined : marks[marks.length - 1]
-  if (marks === undefined || last === undefined) return setOf(chains, id, [mark])
-  return setOf(chains, id, extended(id, marks, last, mark, from, runs))
-}
-
-/** The marks with one more change behind `last`, the last of them. */
-function extended(
-  id: ReplicaId,
-  marks: readonly Mark[],
-  last: Mark,
-  mark: Mark,
-  from: number,
-  runs: Runs,
-): readonly Mark[] {
-  // Most often the mark before was only there because the run ended with it.
-  const isIdle =
-    last.hash % checkpointEvery !== 0 && last.counter === from - 1 && last.counter >= (runs[runs.length - 2] as number)
-  if (!isIdle) return retain(id, [...marks, mark], runs)
+/** Returns a writer's marks after its next change, which makes its dots `runs`. The change starts right after the last mark. */
+export function extendMarks(marks: readonly Mark[], mark: Mark, runs: Runs): readonly Mark[] {
+  const at = marks.length - 1
+  // The last mark was kept because the run ended with it. As a checkpoint it stays, and the oldest one of the run may give way.
   const next = marks.slice()
-  next[next.length - 1] = mark
+  next[isCheckpoint(marks[at] as Mark) ? at + 1 : at] = mark
+  const oldest = next.length - 2 - checkpointsMax
+  if (next.length > at + 1 && oldest >= 0 && (marks[oldest] as Mark).counter >= (runs[runs.length - 2] as number))
+    next.splice(oldest, 1)
   return next
 }
 
-/** The marks of a writer when what comes is its next change, as it most often is; undefined when it is not. */
-function follow(
-  id: ReplicaId,
-  ours: readonly Mark[],
-  theirs: readonly Mark[],
-  seen: CausalContext,
-): readonly Mark[] | undefined {
-  if (theirs.length !== 2) return undefined
-  const last = ours[ours.length - 1]
-  const [before, mark] = theirs as readonly [Mark, Mark]
-  if (last === undefined || last.counter !== before.counter || last.hash !== before.hash) return undefined
-  const runs = getOf(seen, id) as Runs
-  return runs[runs.length - 1] === mark.counter ? extended(id, ours, last, mark, before.counter + 1, runs) : undefined
+function isCheckpoint({ hash }: Mark): boolean {
+  return (hash & (checkpointEvery - 1)) === 0
 }
 
 /** The marks of either side that a context, part of what they have seen, calls for. Throws as {@link joinChains}. */
@@ -180,7 +152,7 @@ export function retain(id: ReplicaId, marks: readonly Mark[], runs: Runs): reado
     if (run >= runs.length) break
     const before = (runs[run] as number) - 1
     const isEdge = mark.counter === before || mark.counter === runs[run + 1]
-    if (!isEdge && (mark.counter < before || mark.hash % checkpointEvery !== 0)) continue
+    if (!isEdge && (mark.counter < before || !isCheckpoint(mark))) continue
     // Of the checkpoints inside one run the oldest gives way.
     if (!isEdge && checkpoints.push(kept.length) > checkpointsMax) {
       kept.splice(checkpoints[0] as number, 1)

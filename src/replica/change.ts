@@ -9,10 +9,10 @@ import { InvariantError } from '../core/base/error'
 import { type CausalContext, emptyContext } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
 import { hlcTick, type Stamp } from '../core/clock/hlc'
-import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
+import { countReplicas, getOf, mapOfOne, setOf } from '../core/clock/replica-map'
 import { hashWriter } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
-import { extendChain, type Mark } from './chain'
+import { extendMarks, type Mark, retain } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 import { seedingOf } from './seeding'
 
@@ -27,10 +27,10 @@ export function change<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   recipe: (edit: Edit<T>) => unknown,
-  options: ChangeOptions = {},
+  options?: ChangeOptions,
 ): readonly [Replica<T>, Delta<T>] {
-  if (type.seeding) return changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
-  const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options.now === undefined ? 0 : options.now))
+  if (type.seeding) return changeInScope(type, replica, inScope(type, recipe), options)
+  const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options?.now === undefined ? 0 : options.now))
   try {
     return settle(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
   } finally {
@@ -38,12 +38,20 @@ export function change<T extends AnyCrdt>(
   }
 }
 
-/** The same for what works on the scope itself. */
+/** Turns a recipe into work on a scope. A closure in `change` itself would cost each call an allocation. */
+export function inScope<T extends AnyCrdt>(
+  type: T,
+  recipe: (edit: Edit<T>) => unknown,
+): (scope: Scope<State<T>>) => unknown {
+  return scope => recipe(type.edit(scope) as Edit<T>)
+}
+
+/** The same as `change`, for work on the scope itself. */
 export function changeInScope<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   work: (scope: Scope<State<T>>) => unknown,
-  { now = 0 }: ChangeOptions,
+  { now = 0 }: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
   const make = (base: Replica<T>): readonly [Replica<T>, Delta<T>] => {
     const scope = openScope(type, base, hlcTick(base.stamp as Stamp, now))
@@ -120,7 +128,7 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
   const { id } = replica
   const runs = getOf(replica.seen, id)
   const last = runs === undefined ? 0 : (runs[runs.length - 1] as number)
-  const seenRuns = runs === undefined ? [1, 0] : runs.slice()
+  const seenRuns = runs === undefined || runs.length === 2 ? [runs?.[0] ?? 1, last] : runs.slice()
   const takenRuns = [last + 1, last]
   const change: OpenChange = {
     type,
@@ -133,10 +141,7 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
     seen: setOf(replica.seen, id, seenRuns),
     seenRuns,
     // Most often the replica has one writer, whose array of ids will do.
-    taken: {
-      ids: countReplicas(replica.seen) === 1 && replica.seen.ids[0] === id ? replica.seen.ids : [id],
-      values: [takenRuns],
-    },
+    taken: mapOfOne(runs !== undefined && countReplicas(replica.seen) === 1 ? replica.seen.ids : [id], takenRuns),
     takenRuns,
     isOpen: true,
   }
@@ -189,11 +194,10 @@ function emitPart(this: unknown, part: unknown, next?: unknown): void {
   const { change } = this as ChangeScope
   if (!change.isOpen) throw closed()
   const { type } = change
-  const nothing = emptyContext()
-  change.state = next ?? type.join(change.state, part, change.seen, nothing, change.owner)
+  change.state = next ?? type.join(change.state, part, change.seen, emptyContext(), change.owner)
   if (change.isFirst) change.delta = change.state
   else if (change.delta === type.bottom) change.delta = part
-  else change.delta = type.join(change.delta, part, change.taken, nothing, change.taken)
+  else change.delta = type.join(change.delta, part, change.taken, emptyContext(), change.taken)
   change.seenRuns[change.seenRuns.length - 1] = change.last
   change.takenRuns[1] = change.last
 }
@@ -209,15 +213,22 @@ function seal<T extends AnyCrdt>(
   seenRuns[seenRuns.length - 1] = last
   takenRuns[1] = last
   const { id } = replica
-  const before = getOf(replica.chains, id)?.at(-1)
+  const known = getOf(replica.chains, id)
+  const before = known?.[known.length - 1]
   const writer = hashWriter(before?.hash ?? 0)
   writer.uint(last)
   writer.uint(stamp)
   type.write(writer, delta)
   const mark: Mark = { counter: last, hash: writer.hash(), stamp }
-  const marks = { ids: taken.ids, values: [before === undefined ? [mark] : [before, mark]] }
+  const marks = mapOfOne(taken.ids, before === undefined ? [mark] : [before, mark])
   const part = makeDelta<T>(true, taken, writer.ahead(), marks, stamp, delta as State<T>)
-  const chains = extendChain(replica.chains, id, mark, from, seenRuns)
+  const chains = setOf(
+    replica.chains,
+    id,
+    before?.counter === from - 1
+      ? extendMarks(known as readonly Mark[], mark, seenRuns)
+      : retain(id, [...(known ?? []), mark], seenRuns),
+  )
   const after = makeReplica<T>(
     id,
     seen,

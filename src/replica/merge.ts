@@ -3,14 +3,19 @@
  */
 import {
   type CausalContext,
+  contextLeq,
   contextsDisjoint,
   emptyContext,
   joinContexts,
+  type Runs,
   subtractContexts,
+  uniteRuns,
 } from '../core/clock/causal-context'
+import type { ReplicaId } from '../core/clock/replica-id'
+import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
 import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contract'
-import { joinChains } from './chain'
-import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './replica'
+import { extendMarks, joinChains, type Mark } from './chain'
+import { type Delta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 
 // Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). Unlike the paper, we decide from `seen` alone
 // if the source adds anything, because the state is a function of the changes seen. Only a fork makes validated input throw.
@@ -18,23 +23,48 @@ import { type Delta, logAfter, makeDelta, type Replica, replicaOf } from './repl
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>, source: Delta<T>): Delta<T> {
-  const seen = joinContexts(target.seen, source.seen)
-  const chains = joinChains(target.chains, source.chains, seen)
+  const runs = runsAfter(target, source)
+  const id = source.seen.ids[0] as ReplicaId
+  const seen = runs ? setOf(target.seen, id, runs) : joinContexts(target.seen, source.seen)
+  const chains = runs
+    ? setOf(
+        target.chains,
+        id,
+        extendMarks(getOf(target.chains, id) as Mark[], source.chains.values[0]?.[1] as Mark, runs),
+      )
+    : joinChains(target.chains, source.chains, seen)
   if (seen === target.seen) return target
-  const isNews = contextsDisjoint(target.seen, source.seen)
+  const isNews = runs !== undefined || contextsDisjoint(target.seen, source.seen)
   const names = target.names && source.names
   const seenByTarget = names ? emptyContext() : seenFor(target, source, isNews)
   const seenBySource = names ? emptyContext() : seenFor(source, target, isNews)
   const state = type.join(target.state, source.state, seenByTarget, seenBySource, null) as State<T>
-  const ahead = target.ahead.ids.length + source.ahead.ids.length === 0 ? target.ahead : aheadOf(target, source, seen)
-  const merged = makeDelta<T>(names, seen, ahead, chains, Math.max(target.stamp, source.stamp), state)
-  if (!('id' in target)) return merged
+  const ahead = aheadOf(target, source, seen)
+  const stamp = Math.max(target.stamp, source.stamp)
+  if (!('id' in target)) return makeDelta<T>(names, seen, ahead, chains, stamp, state)
   // A state that overlaps is not logged: sent on, it would be a state again.
-  return replicaOf(target.id, merged, isNews || source.names ? logAfter(type, state, target.log, source) : target.log)
+  const log = isNews || source.names ? logAfter(type, state, target.log, source) : target.log
+  return makeReplica<T>(target.id, seen, ahead, chains, stamp, state, log)
+}
+
+/** The usual merge brings the next change of one writer, and moves only one run and one mark. Returns that writer's new runs. */
+function runsAfter(target: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): Runs | undefined {
+  if (countReplicas(seen) !== 1) return undefined
+  const id = seen.ids[0] as ReplicaId
+  const added = seen.values[0] as Runs
+  const theirs = chains.values[0]
+  const ours = getOf(target.chains, id)
+  if (theirs?.length !== 2 || added.length !== 2 || ours === undefined) return undefined
+  const before = theirs[0] as Mark
+  const last = ours[ours.length - 1]
+  if (last?.counter !== before.counter || last.hash !== before.hash || added[0] !== before.counter + 1) return undefined
+  const runs = getOf(target.seen, id)
+  return runs?.[runs.length - 1] === before.counter ? uniteRuns(runs, added) : undefined
 }
 
 /** What both sides remove and have not seen. */
 function aheadOf(target: Delta<AnyCrdt>, source: Delta<AnyCrdt>, seen: CausalContext): CausalContext {
+  if (target.ahead.ids.length === 0 && contextLeq(source.ahead, seen)) return target.ahead
   // What a replica has seen is not ahead of it.
   const waiting = subtractContexts(target.ahead, 'id' in target ? source.seen : seen)
   return joinContexts(waiting, subtractContexts(source.ahead, seen))
@@ -44,5 +74,5 @@ function aheadOf(target: Delta<AnyCrdt>, source: Delta<AnyCrdt>, seen: CausalCon
 function seenFor(side: Delta<AnyCrdt>, other: Delta<AnyCrdt>, isNews: boolean): Seen {
   if (side.names) return namedSeen(side.seen)
   // Absence removes only what was seen: a side that has seen no dot of the other's, live or gone, removes nothing.
-  return isNews && contextsDisjoint(side.seen, other.ahead) ? emptyContext() : side.seen
+  return isNews && contextsDisjoint(other.ahead, side.seen) ? emptyContext() : side.seen
 }

@@ -4,11 +4,11 @@
  * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both sides know
  * which change that is (`stream.ts`, `node/sync/brief.ts`).
  */
-import { emptyContext, subtractContexts } from '../core/clock/causal-context'
+import { rangeContext, subtractContexts } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
 import { stampMax } from '../core/clock/hlc'
 import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas } from '../core/clock/replica-map'
+import { countReplicas, getOf, mapOfOne } from '../core/clock/replica-map'
 import type { ByteReader } from '../core/codec/byte-reader'
 import type { ByteWriter } from '../core/codec/byte-writer'
 import { hashWriter } from '../core/codec/hash-writer'
@@ -30,15 +30,18 @@ export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange |
   const id = seen.ids[0] as ReplicaId
   const marks = chains.values[0]
   if (marks?.length !== 2) return undefined
-  const [before, mark] = marks as readonly [Mark, Mark]
+  const before = marks[0] as Mark
+  const mark = marks[1] as Mark
   const runs = seen.values[0] as readonly number[]
   const isNext =
     runs.length === 2 && runs[0] === before.counter + 1 && runs[1] === mark.counter && mark.stamp > before.stamp
   // The hash of several changes does not follow from their join.
-  return isNext && hashAfter(type, before, mark, state).hash() === mark.hash ? { id, before, mark } : undefined
+  return isNext && hashAfter(type, before, mark.counter, mark.stamp, state).hash() === mark.hash
+    ? { id, before, mark }
+    : undefined
 }
 
-function hashAfter(type: AnyCrdt, before: Mark, { counter, stamp }: Pick<Mark, 'counter' | 'stamp'>, state: unknown) {
+function hashAfter(type: AnyCrdt, before: Mark, counter: number, stamp: number, state: unknown) {
   const hasher = hashWriter(before.hash)
   hasher.uint(counter)
   hasher.uint(stamp)
@@ -61,18 +64,27 @@ export function readNextChange<T extends AnyCrdt>(type: T, reader: ByteReader, i
   if (counter <= before.counter || counter > counterMax || stamp <= before.stamp || stamp > stampMax)
     reader.refuse('the next change of a writer', counter)
   if (stamp > reader.stampMax) reader.refuse(`a clock stamp of at most ${reader.stampMax}`, stamp, 'limit')
-  const seen = { ids: [id], values: [[before.counter + 1, counter]] }
-  reader.expect(seen, true)
+  reader.expect(rangeContext(id, before.counter + 1, counter), true)
   reader.at(id, before.counter)
-  const state = type.read(reader) as State<T>
-  const hasher = hashAfter(type, before, { counter, stamp }, state)
+  return changeAfter(type, id, before, counter, stamp, type.read(reader) as State<T>)
+}
+
+/** Makes the delta of the change that follows `before`. */
+export function changeAfter<T extends AnyCrdt>(
+  type: T,
+  id: ReplicaId,
+  before: Mark,
+  counter: number,
+  stamp: number,
+  state: State<T>,
+): Delta<T> {
+  const seen = rangeContext(id, before.counter + 1, counter)
+  const hasher = hashAfter(type, before, counter, stamp, state)
   const ahead = hasher.ahead()
-  return makeDelta<T>(
-    true,
-    seen,
-    countReplicas(ahead) === 0 ? emptyContext() : subtractContexts(ahead, seen),
-    { ids: seen.ids, values: [[before, { counter, hash: hasher.hash(), stamp }]] },
-    stamp,
-    state,
-  )
+  const own = getOf(ahead, id)
+  // Most changes remove nothing that they wrote themselves.
+  const isApart = own === undefined || (own[own.length - 1] as number) <= before.counter
+  const mark: Mark = { counter, hash: hasher.hash(), stamp }
+  const chains = mapOfOne(seen.ids, [before, mark])
+  return makeDelta<T>(true, seen, isApart ? ahead : subtractContexts(ahead, seen), chains, stamp, state)
 }

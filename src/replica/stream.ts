@@ -7,16 +7,17 @@
 
 import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../core/clock/replica-map'
-import { byteReader } from '../core/codec/byte-reader'
+import { type ByteReader, readerLender } from '../core/codec/byte-reader'
 import { byteWriter } from '../core/codec/byte-writer'
 import { checkInput } from '../core/codec/envelope'
 import type { Limits } from '../core/codec/format'
-import type { AnyCrdt } from '../types/contract'
+import type { AnyCrdt, State } from '../types/contract'
+import { type ReadsEdits, readEdit } from '../types/sequences/text/edit-bytes'
 import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
 import { usable } from './copies'
 import { readDelta, refuseCarried, writeDelta } from './encode'
-import { type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'
+import { changeAfter, type NextChange, nextChangeOf, readNextChange, writeNextChange } from './next-change'
 import type { Delta } from './replica'
 
 /** The immutable state that each end of a delta stream keeps. */
@@ -75,7 +76,8 @@ export function encodeNext<T extends AnyCrdt>(
   stream: DeltaStream,
   delta: Delta<T>,
 ): readonly [bytes: Uint8Array, next: DeltaStream] {
-  const writer = byteWriter(stream.ids, stream.buffer)
+  // Packing a paste thoroughly would take longer than hundreds of keystrokes. A whole state is worth it.
+  const writer = byteWriter(stream.ids, stream.buffer, 0, delta.names)
   if (!stream.isOpen) {
     writer.uint(magic)
     writer.uint(streamVersion)
@@ -87,7 +89,7 @@ export function encodeNext<T extends AnyCrdt>(
     writer.uint(0)
     writeDelta(type, writer, own)
   } else {
-    writer.uint(stream.ids.indexOf(next.id) + 1)
+    writer.id(next.id)
     writeNextChange(type, writer, next, own.state)
   }
   refuseCarried(writer)
@@ -109,10 +111,12 @@ function after(
   buffer: Uint8Array | undefined,
 ): DeltaStream {
   let { marks } = stream
-  chains.ids.forEach((id, i) => {
-    const last = chains.values[i]?.at(-1)
+  for (let i = 0; i < chains.ids.length; i++) {
+    const id = chains.ids[i] as ReplicaId
+    const known = chains.values[i] as readonly Mark[]
+    const last = known[known.length - 1]
     if (last !== undefined && last.counter > (getOf(marks, id)?.counter ?? 0)) marks = setOf(marks, id, last)
-  })
+  }
   return { ids, marks, isOpen: true, buffer }
 }
 
@@ -137,29 +141,56 @@ export function decodeNext<T extends AnyCrdt>(
   type: T,
   stream: DeltaStream,
   bytes: Uint8Array,
-  limits: Limits = {},
+  limits: Limits = noLimits,
 ): readonly [delta: Delta<T>, next: DeltaStream] {
   checkInput(bytes, limits)
-  const reader = byteReader(bytes, 0, bytes.length, limits, stream.ids)
-  if (!stream.isOpen) {
-    const [letter, version] = [reader.uint(), reader.uint()]
-    if (letter !== magic) reader.refuse(`the first byte ${magic} of a stream`, letter)
-    if (version !== streamVersion) reader.refuse(`stream version ${streamVersion}`, version, 'version')
-    const came = reader.uint()
-    if (came !== fingerprintOf(type)) reader.refuse(`deltas of the type ${type.tag}`, came, 'type')
-  }
-  const place = reader.uint() - 1
-  const delta = place < 0 ? readDelta(type, reader) : readNext(type, stream, place, reader)
-  if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
-  return [delta, after(stream, reader.ids(), delta, undefined)]
+  const edit = nextEdit(type, stream, bytes, limits)
+  return edit ? [edit, after(stream, stream.ids, edit, undefined)] : decodeAny(type, stream, bytes, limits)
 }
 
-function readNext<T extends AnyCrdt>(
+/** The lane for one edit of a text, by one of the first 127 writers of the stream. */
+function nextEdit<T extends AnyCrdt>(
   type: T,
   stream: DeltaStream,
-  place: number,
-  reader: ReturnType<typeof byteReader>,
-): Delta<T> {
+  bytes: Uint8Array,
+  limits: Limits,
+): Delta<T> | undefined {
+  const { editDelta } = type.read as ReadsEdits
+  const place = bytes[0] as number
+  const id = editDelta && stream.isOpen && place > 0 && place < 0x80 ? stream.ids[place - 1] : undefined
+  const before = id && getOf(stream.marks, id)
+  const edit = before && editDelta && readEdit(editDelta, bytes, 1, stream.ids, id, before)
+  if (!edit || edit.stamp > (limits.stampMax ?? edit.stamp)) return undefined
+  return changeAfter(type, id, before, edit.counter, edit.stamp, edit.state as State<T>)
+}
+
+function decodeAny<T extends AnyCrdt>(
+  type: T,
+  stream: DeltaStream,
+  bytes: Uint8Array,
+  limits: Limits,
+): readonly [Delta<T>, DeltaStream] {
+  return lend(bytes, 0, bytes.length, limits, stream.ids, reader => {
+    if (!stream.isOpen) readHeader(type, reader)
+    const place = reader.uint() - 1
+    const delta = place < 0 ? readDelta(type, reader) : readNext(type, stream, place, reader)
+    if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
+    return [delta, after(stream, reader.ids(), delta, undefined)]
+  })
+}
+
+const noLimits: Limits = {}
+const lend = /* @__PURE__ */ readerLender()
+
+function readHeader(type: AnyCrdt, reader: ByteReader): void {
+  const [letter, version] = [reader.uint(), reader.uint()]
+  if (letter !== magic) reader.refuse(`the first byte ${magic} of a stream`, letter)
+  if (version !== streamVersion) reader.refuse(`stream version ${streamVersion}`, version, 'version')
+  const came = reader.uint()
+  if (came !== fingerprintOf(type)) reader.refuse(`deltas of the type ${type.tag}`, came, 'type')
+}
+
+function readNext<T extends AnyCrdt>(type: T, stream: DeltaStream, place: number, reader: ByteReader): Delta<T> {
   const id = stream.ids[place]
   const before = id === undefined ? undefined : getOf(stream.marks, id)
   if (id === undefined || before === undefined) return reader.refuse('a writer already seen on this stream', place)

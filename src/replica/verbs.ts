@@ -6,7 +6,7 @@
 
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Edit, Explanation, Scope, State } from '../types/contract'
-import { type ChangeOptions, change as changeOriginal, changeInScope as changeOriginalInScope } from './change'
+import { type ChangeOptions, change as changeOriginal, changeInScope as changeOriginalInScope, inScope } from './change'
 import { origin, usable } from './copies'
 import { diff as diffOriginals } from './diff'
 import { encode as encodeOriginal } from './encode'
@@ -84,11 +84,11 @@ export function change<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   recipe: (edit: Edit<T>) => unknown,
-  options: ChangeOptions = {},
+  options?: ChangeOptions,
 ): readonly [Replica<T>, Delta<T>] {
   return replica.origin === origin
     ? changeOriginal(type, replica, recipe, options)
-    : changeInScope(type, replica, scope => recipe(type.edit(scope) as Edit<T>), options)
+    : changeInScope(type, replica, inScope(type, recipe), options)
 }
 
 /** The same for what works on the scope itself. */
@@ -96,7 +96,7 @@ export function changeInScope<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   work: (scope: Scope<State<T>>) => unknown,
-  options: ChangeOptions,
+  options?: ChangeOptions,
 ): readonly [Replica<T>, Delta<T>] {
   const base = usable(type, replica)
   const [next, delta] = changeOriginalInScope(type, base, work, options)

@@ -297,9 +297,8 @@ export interface Seen extends CausalContext {
 
 /** The same dots of a side that names them. */
 export function namedSeen(seen: CausalContext): Seen {
-  const named: CausalContext & { names?: boolean } = copyReplicaMap(seen)
-  named.names = true
-  return named
+  if (countReplicas(seen) === 1) return { ids: seen.ids, values: seen.values, names: true }
+  return Object.assign(copyReplicaMap(seen), { names: true })
 }
 
 /** The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences keep their tombstones. */

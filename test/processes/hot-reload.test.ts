@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { chromium as engine } from 'playwright'
 import { createServer } from 'vite'
 import { expect, test } from 'vitest'
-import { chromium, launchOptions } from '../../scripts/chromium.mjs'
+// @ts-expect-error A script, which has no types.
+import { chromium } from '../../scripts/chromium.mjs'
 import { alias } from '../../vitest.config'
 import { root } from '../support/source'
 
@@ -46,7 +47,7 @@ test.skipIf(isMissing)(
       resolve: { alias },
       server: { host: '127.0.0.1', port: 0, fs: { strict: false } },
     })
-    const browser = await engine.launch(launchOptions())
+    const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
     try {
       await server.listen()
       const page = await browser.newPage()

@@ -5,7 +5,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Browser, type BrowserContext, chromium as engine, type Page } from 'playwright'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { chromium, launchOptions } from '../../scripts/chromium.mjs'
+// @ts-expect-error A script, which has no types.
+import { chromium } from '../../scripts/chromium.mjs'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { open } from '../../src/store/index'
 import { pageScript } from './support/page-script'
@@ -64,7 +65,11 @@ test.skipIf(isMissing)(
   async () => {
     // Playwright turns the cache off for pages that are left.
     const ignoreDefaultArgs = ['--disable-back-forward-cache']
-    const browser = await engine.launch({ ...launchOptions(), ignoreDefaultArgs })
+    const browser = await engine.launch({
+      executablePath: chromium,
+      args: ['--no-sandbox', '--disable-gpu'],
+      ignoreDefaultArgs,
+    })
     try {
       const { phone, ann, bob, cy } = await threeTabs(browser)
       for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy')
@@ -100,7 +105,7 @@ test.skipIf(isMissing)(
   'a worker that is terminated is missed, and a lost network is seen',
   { timeout: 300_000 },
   async () => {
-    const browser = await engine.launch(launchOptions())
+    const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
     try {
       const { phone, ann, bob, cy } = await threeTabs(browser)
       // A worker is not told that it ends.
@@ -124,7 +129,7 @@ test.skipIf(isMissing)(
 )
 
 test.skipIf(isMissing)('a page that is reloaded ten times goes on as one writer', { timeout: 300_000 }, async () => {
-  const browser = await engine.launch(launchOptions())
+  const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
   try {
     const page = await tab(await browser.newContext(), 'reader', 'eve')
     const writers = new Set<unknown>()

@@ -21,6 +21,7 @@ import {
   getOf,
   joinReplicaMaps,
   mapDifferentReplicas,
+  mapOfOne,
   mapReplicasOnce,
   muchSmaller,
   type ReplicaMap,
@@ -47,7 +48,7 @@ export function emptyContext(): CausalContext {
 
 /** Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive. */
 export function rangeContext(id: ReplicaId, from: number, to: number): CausalContext {
-  return { ids: [id], values: [[from, to]] }
+  return mapOfOne([id], [from, to])
 }
 
 /** Returns true if the context contains the dot. O(log w) for w writers, plus the runs of one writer. */
@@ -82,11 +83,10 @@ export function joinContexts(a: CausalContext, b: CausalContext): CausalContext 
 export function contextLeq(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
   const count = countReplicas(a)
-  if (count > countReplicas(b)) return false
-  return everyDifferentReplica(a, b, (ours, theirs = []) => runsLeq(ours, theirs))
+  return count === 0 || (count <= countReplicas(b) && everyDifferentReplica(a, b, runsLeq))
 }
 
-function runsLeq(a: Runs, b: Runs): boolean {
+function runsLeq(a: Runs, b: Runs = []): boolean {
   if (a === b) return true
   for (let i = 0; i < a.length; i += 2) if (!hasRange(b, a[i] as number, a[i + 1] as number)) return false
   return true
@@ -104,7 +104,12 @@ export function sharedContext(context: CausalContext, other: CausalContext): Cau
 
 /** Returns true if two contexts have no dot in common. O(w log w + runs) for the w writers of the smaller context. */
 export function contextsDisjoint(a: CausalContext, b: CausalContext): boolean {
-  if (countReplicas(a) > countReplicas(b)) return contextsDisjoint(b, a)
+  const count = countReplicas(a)
+  if (count < 2) return count === 0 || disjointRuns(a.values[0] as Runs, getOf(b, a.ids[0] as ReplicaId) ?? [])
+  return count > countReplicas(b) ? contextsDisjoint(b, a) : allDisjoint(a, b)
+}
+
+function allDisjoint(a: CausalContext, b: CausalContext): boolean {
   return everyReplica(a, (runs, id) => disjointRuns(runs, getOf(b, id) ?? []))
 }
 
@@ -204,6 +209,7 @@ export function uniteRuns(a: Runs, b: Runs): Runs {
   // Most often `b` goes on where `a` ends.
   const last = a.length - 1
   if (b.length === 2 && last > 0 && b[0] === (a[last] as number) + 1) {
+    if (last === 1) return [a[0] as number, b[1] as number]
     const grown = a.slice()
     grown[last] = b[1] as number
     return grown
@@ -301,8 +307,9 @@ interface GoneRange extends Dot {
 
 /** The dots and one more, or a range of them. */
 export function collectDot(dots: CollectedDots, id: ReplicaId, counter: number, to: number = counter): CollectedDots {
-  if (dots === undefined) return [{ id, counter, to }]
-  dots.push({ id, counter, to })
+  const range = { id, counter, to }
+  if (dots === undefined) return [range]
+  dots.push(range)
   return dots
 }
 
@@ -310,7 +317,7 @@ export function collectDot(dots: CollectedDots, id: ReplicaId, counter: number, 
 export function contextOfDots(dots: CollectedDots): CausalContext {
   if (dots === undefined) return emptyContext()
   // Most often a change replaces one dot.
-  const [first] = dots as [GoneRange]
+  const first = dots[0] as GoneRange
   if (dots.length === 1) return rangeContext(first.id, first.counter, first.to)
   const ids: ReplicaId[] = []
   const values: number[][] = []

@@ -10,7 +10,7 @@
  * monotonicity are preserved. `l` is still bounded by a clock that was read, plus 1 ms per 1,024 events.
  */
 import type { Brand } from '../base/brand'
-import { invariant, show } from '../base/error'
+import { InvariantError, invariant, show } from '../base/error'
 
 /** A hybrid logical timestamp: `wall milliseconds * 1024 + logical`, from 0 to `stampMax`. 0 is before every event. */
 export type Stamp = Brand<number, 'Stamp'>
@@ -52,11 +52,13 @@ export function stamp(value: number): Stamp {
 
 /** Returns the stamp of the next local event, such as sending a message. */
 export function hlcTick(last: Stamp, nowMs: number): Stamp {
-  requireMs(nowMs)
+  if (nowMs !== 0) requireMs(nowMs)
   const next = Math.max(last + 1, nowMs * perMs)
-  invariant(next <= stampMax, 'clock-exhausted', () => {
-    return `No stamp is left after ${last} at ${nowMs} ms. Check for a clock far in the future, and reject its stamps on arrival.`
-  })
+  if (!(next <= stampMax))
+    throw new InvariantError(
+      'clock-exhausted',
+      `No stamp is left after ${last} at ${nowMs} ms. Check for a clock far in the future, and reject its stamps on arrival.`,
+    )
   return next as Stamp
 }
 

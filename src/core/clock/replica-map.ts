@@ -103,6 +103,12 @@ export function sortedReplicaMap<Value>(ids: readonly ReplicaId[], values: reado
   return ids.length === 0 ? nothing : ids.length <= fewMax ? { ids, values } : mapOf({ ids, values })
 }
 
+/** Makes the map of one id. Engines create nested literals slowly until they have compiled the code, so hot paths call this. */
+export function mapOfOne<Value>(ids: readonly ReplicaId[], value: Value): ReplicaMap<Value> {
+  const values = [value]
+  return { ids, values }
+}
+
 /** A copy, to which properties can be added. O(1). */
 export function copyReplicaMap<Value>(map: ReplicaMap<Value>): ReplicaMap<Value> {
   const root = (map as Large<Value>)[heapPart]
@@ -183,7 +189,7 @@ export function mapDifferentReplicas<A, B, Next>(
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
   const root = (map as Large<Value>)[heapPart]
   if (root !== undefined) return getIn(root, id)
-  const at = findReplica(map.ids, id)
+  const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
   return at < 0 ? undefined : map.values[at]
 }
 
@@ -202,8 +208,9 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
     if (before === value) return map
     return before === undefined ? withChanges(map, [id], [value]) : mapOf(replaceIn(root, id, value))
   }
-  const at = findReplica(map.ids, id)
+  const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
   if (at >= 0 && map.values[at] === value) return map
+  if (at >= 0 && map.ids.length === 1) return mapOfOne(map.ids, value)
   const values = map.values.slice()
   if (at >= 0) {
     values[at] = value

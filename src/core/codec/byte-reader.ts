@@ -172,9 +172,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     if (reference > 0) return ids[reference - 1] as ReplicaId
     const name = text(uint())
     if (!isReplicaId(name)) fail('malformed', replicaIdForm, name)
-    knownIds ??= new Set(ids)
-    const { size } = knownIds
-    if (knownIds.add(name).size === size) fail('non-canonical', 'a replica id that was not named before', name)
+    // A message of a stream rarely names more than one new id, and a set of the known ones would cost more than the message.
+    if (ids !== known) knownIds ??= new Set(ids)
+    if (knownIds?.has(name) ?? ids.includes(name)) fail('non-canonical', 'a replica id that was not named before', name)
+    knownIds?.add(name)
     if (ids === known) ids = [...known]
     ;(ids as ReplicaId[]).push(name)
     return name

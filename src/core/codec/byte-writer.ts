@@ -55,16 +55,23 @@ export interface ByteWriter extends Writer, Ahead {
 }
 
 /** Makes a writer. A stream goes on with the ids that were named before, and reuses a buffer whose first `kept` bytes stay. */
-export function byteWriter(known: readonly ReplicaId[] = noIds, buffer?: Uint8Array, kept = 0): ByteWriter {
-  return new WriterRecord(known, buffer ?? new Uint8Array(64), undefined, kept) as unknown as ByteWriter
+export function byteWriter(
+  known: readonly ReplicaId[] = noIds,
+  buffer?: Uint8Array,
+  kept = 0,
+  isQuick?: boolean,
+): ByteWriter {
+  return new WriterRecord(known, buffer ?? new Uint8Array(64), isQuick, kept) as unknown as ByteWriter
 }
 
 /** Makes a writer that packs quickly. */
 export function quickWriter(): ByteWriter {
-  return new WriterRecord(noIds, new Uint8Array(64), true) as unknown as ByteWriter
+  return byteWriter(noIds, undefined, 0, true)
 }
 
 const noIds: readonly ReplicaId[] = []
+/** So few bytes are copied faster by hand than by `slice`. */
+const shortMax = 32
 /** More bytes are not copied to be handed out. */
 const longMin = 65_536
 
@@ -79,29 +86,30 @@ interface Fields extends ByteOutput {
   known: readonly ReplicaId[]
   isOwn: boolean
   readonly isQuick: boolean | undefined
-  places: Map<ReplicaId, number> | undefined
 }
 
 /** From how many ids on they are looked up by a map. */
 const placesMin = 12
 
-function placeOf(of: Fields, id: ReplicaId): number {
-  const { known } = of
+/** A stream's id lists share one map, so an entry may belong to another branch of the stream. */
+const placesOf = /* @__PURE__ */ new WeakMap<readonly ReplicaId[], Map<ReplicaId, number>>()
+
+function placeOf({ known }: Fields, id: ReplicaId): number {
   if (known.length < placesMin) return known.indexOf(id)
-  of.places ??= new Map(known.map((name, i) => [name, i]))
-  return of.places.get(id) ?? -1
+  if (!placesOf.has(known)) placesOf.set(known, new Map(known.map((name, i) => [name, i])))
+  const place = placesOf.get(known)?.get(id) ?? -1
+  return place < 0 || known[place] === id ? place : known.indexOf(id)
 }
 
 function writeId(of: Fields, id: ReplicaId): void {
   const place = placeOf(of, id)
   uint(of, place + 1)
   if (place >= 0) return
-  of.places?.set(id, of.known.length)
-  if (of.isOwn) (of.known as ReplicaId[]).push(id)
-  else {
-    of.known = [...of.known, id]
-    of.isOwn = true
-  }
+  const places = placesOf.get(of.known)?.set(id, of.known.length)
+  if (!of.isOwn) of.known = of.known.slice()
+  of.isOwn = true
+  ;(of.known as ReplicaId[]).push(id)
+  if (places) placesOf.set(of.known, places)
   uint(of, utf8Length(id))
   writeUtf8(of, id)
 }
@@ -176,15 +184,13 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     if (gone) this.removed = collectDot(this.removed, of, counter)
   },
   numbers(numbers, packer) {
-    const size = numbers.reduce((sum, n) => sum + varintLength(n), 0)
-    uint(this, 2 * numbers.length + (size < packMin ? 0 : 1))
-    if (size < packMin) {
-      for (const n of numbers) uint(this, n)
-      return
-    }
-    const part = byteWriter()
-    for (const n of numbers) part.uint(n)
-    packed(this, part.done(), packer)
+    const { length } = numbers
+    let size = 0
+    for (let i = 0; i < length && size < packMin; i++) size += varintLength(numbers[i] as number)
+    uint(this, 2 * length + (size < packMin ? 0 : 1))
+    const part = size < packMin ? this : byteWriter()
+    for (let i = 0; i < length; i++) part.uint(numbers[i] as number)
+    if (part !== this) packed(this, part.done(), packer)
   },
   text(text, packer) {
     // Halves of surrogate pairs have no UTF-8: then all units are written as they are.
@@ -225,7 +231,11 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     }
   },
   copy() {
-    return this.bytes.slice(0, this.length)
+    const { bytes, length } = this
+    if (length > shortMax) return bytes.slice(0, length)
+    const copy = new Uint8Array(length)
+    for (let i = 0; i < length; i++) copy[i] = bytes[i] as number
+    return copy
   },
   buffer() {
     return this.bytes
@@ -278,7 +288,6 @@ const WriterRecord = /* @__PURE__ */ withPrototype(
       public lastStamp = 0,
       public removed: CollectedDots = undefined,
       public isOwn = false,
-      public places: Map<ReplicaId, number> | undefined = undefined,
     ) {}
   },
   methods,

@@ -40,8 +40,8 @@ export function readNumbers(source: PartSource, packer: Packer): readonly number
 }
 
 function numbersFrom(source: PartSource, count: number): number[] {
-  const list: number[] = []
-  for (let i = 0; i < count; i++) list.push(source.uint())
+  const list = new Array<number>(count)
+  for (let i = 0; i < count; i++) list[i] = source.uint()
   return list
 }
 

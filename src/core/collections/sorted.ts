@@ -53,6 +53,14 @@ export function replaceItems<Item>(list: Sorted<Item>, select: Selector<Item>, i
   return root
 }
 
+/** Returns the list with an item appended, or undefined if its last leaf is full. Much quicker than `replaceItems`. */
+export function pushItem<Item>(list: Sorted<Item>, item: Item): Sorted<Item> | undefined {
+  const { length } = list
+  if (!isInner(list)) return length < slotsMax ? list.concat([item]) : undefined
+  const kid = pushItem(list[length - 1] as Sorted<Item>, item)
+  return kid && list.with(length - 1, kid)
+}
+
 /** Returns the nodes that replace one node. */
 function replaced<Item>(node: Sorted<Item>, select: Selector<Item>, items: readonly Item[]): Sorted<Item>[] {
   const end = countSlots(node, select, true)

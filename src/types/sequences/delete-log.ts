@@ -13,6 +13,7 @@ import {
   firstOf,
   isInner,
   itemsOf,
+  pushItem,
   replaceItems,
   type Selector,
   type Sorted,
@@ -78,13 +79,15 @@ export function deletionOf(counter: number, id: ReplicaId, from: number, length:
 export function pushDeletion({ closed, last }: DeleteLog, deletion: Deletion): DeleteLog {
   if (last === null) return { closed, last: deletion }
   const grown = deletion.dots === 1 && deletion.length === 1 ? grow(last, deletion) : null
-  return grown === null ? { closed: replaceItems(closed, atEnd, [last]), last: deletion } : { closed, last: grown }
+  return grown === null
+    ? { closed: pushItem(closed, last) ?? replaceItems(closed, atEnd, [last]), last: deletion }
+    : { closed, last: grown }
 }
 
 const atEnd = (): number => -1
 
 /** The two as one entry, where the second, of one element, goes on as the first does; else null. */
-function grow(last: Deletion, next: Deletion): Deletion | null {
+export function grow(last: Deletion, next: Deletion): Deletion | null {
   if (last.length !== last.dots || next.counter !== last.counter + last.dots || next.id !== last.id) return null
   const isOnly = last.dots === 1
   if ((isOnly || last.step === -1) && next.from === last.from - 1)
@@ -96,8 +99,11 @@ function grow(last: Deletion, next: Deletion): Deletion | null {
 
 /** The deletions of a log, ascending. */
 export function deletionsOf({ closed, last }: DeleteLog, select?: Selector<Deletion>): Deletion[] {
+  const isLast = last !== null && !select?.(last)
+  // An array that grows from nothing has room for many.
+  if (closed.length === 0) return isLast ? [last] : []
   const found = itemsOf(closed, select)
-  if (last !== null && !select?.(last)) found.push(last)
+  if (isLast) found.push(last)
   return found
 }
 
@@ -183,7 +189,8 @@ export function missingDeletions(ours: DeleteLog, theirs: DeleteLog): readonly D
 
 /** The log with deletions that it lacks; dots that it has are left as they are. O(log n). */
 export function addDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
-  if (deletion.dots === 1 && deletion.counter > lastDot(log)) return pushDeletion(log, deletion)
+  // An entry of several dots may have to give its first one to the entry right before it.
+  if (deletion.counter > lastDot(log) + Number(deletion.dots > 1)) return pushDeletion(log, deletion)
   return missingDeletions(log, { closed: none.closed, last: deletion }).reduce(withMissing, log)
 }
 
@@ -207,7 +214,8 @@ function withMissing(log: DeleteLog, deletion: Deletion): DeleteLog {
 }
 
 /** The log of deletions that ascend, in its one canonical form: entries as long as they can be, from the first dot on. */
-export function deleteLogOf(deletions: Iterable<Deletion>): DeleteLog {
+export function deleteLogOf(deletions: readonly Deletion[]): DeleteLog {
+  if (deletions.length === 1) return { closed: none.closed, last: deletions[0] as Deletion }
   const entries: Deletion[] = []
   for (const deletion of deletions) append(entries, deletion)
   return logOf(entries)
@@ -215,12 +223,13 @@ export function deleteLogOf(deletions: Iterable<Deletion>): DeleteLog {
 
 function logOf(entries: Deletion[]): DeleteLog {
   const last = entries.pop()
-  return last === undefined ? none : { closed: replaceItems(none.closed, atEnd, entries), last }
+  if (last === undefined) return none
+  return { closed: entries.length === 0 ? none.closed : replaceItems(none.closed, atEnd, entries), last }
 }
 
 /** An entry that goes on where another ends belongs to that one: the whole, or, in another direction, its first element. */
-function append(entries: Deletion[], deletion: Deletion): void {
-  const last = entries.at(-1)
+export function append(entries: Deletion[], deletion: Deletion): void {
+  const last = entries.length === 0 ? undefined : entries[entries.length - 1]
   const { counter, dots, from, length, step } = deletion
   const grown = last && length === dots && grow(last, partOfDeletion(deletion, counter, counter) as Deletion)
   if (!grown) entries.push(deletion)

@@ -7,46 +7,52 @@
 
 import type { Runs } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
+import { findReplica, type ReplicaId } from '../../core/clock/replica-id'
 import { unzigzag, zigzag } from '../../core/codec/byte-format'
 import type { Reader, Writer } from '../../core/codec/format'
 import { packer } from '../../core/codec/pack'
-import { placesOf } from './columns'
-import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, makeDeletion } from './delete-log'
+import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, makeDeletion } from './delete-log'
 import { runLengthMax } from './run'
 
 /** From how many entries on each column is written, and so packed, apart, behind an empty one. */
 const apartMin = 32
 
-/** Writes a log; `inserted` are the dots of its writer that the tree holds. */
-export function writeDeletions(writer: Writer, by: ReplicaId, log: DeleteLog, inserted: Runs): void {
-  const { last: only } = log
-  if (only !== null && only.id === by && log.closed.length === 0 && inserted.length === 0) {
-    // One entry that deletes one's own, as that of most deltas.
-    writer.beginList(0)
-    writer.end()
-    writer.numbers([only.counter - 1, headOf(only), zigzag(only.from - only.counter)], packer)
+/** Writes the entries of a log; `inserted` are the dots of its writer that the tree holds. */
+export function writeDeletions(writer: Writer, by: ReplicaId, deletions: readonly Deletion[], inserted: Runs): void {
+  const only = deletions[0] as Deletion
+  if (deletions.length > 1 || only.id !== by || inserted.length > 0) {
+    writeColumns(writer, by, deletions, inserted)
     return
   }
-  const deletions = deletionsOf(log)
+  // One entry that deletes the writer's own elements, as in most deltas.
+  writer.beginList(0)
+  writer.end()
+  writer.numbers([only.counter - 1, headOf(only), zigzag(only.from - only.counter)], packer)
+}
+
+function writeColumns(writer: Writer, by: ReplicaId, deletions: readonly Deletion[], inserted: Runs): void {
+  const count = deletions.length
   const others = otherIds(by, deletions)
   writer.beginList(others.length)
-  for (const id of others) writer.id(id)
+  for (let i = 0; i < others.length; i++) writer.id(others[i] as ReplicaId)
   writer.end()
-  const gaps = gapWalk(inserted)
-  const places = placesOf(others)
-  const last = new Map<ReplicaId, number>()
-  const columns: number[][] = others.length === 0 ? [[], [], []] : [[], [], [], []]
-  for (const deletion of deletions) {
-    const { counter, dots, id, from } = deletion
-    columns[0]?.push(gaps.skipped(counter, dots))
-    columns[1]?.push(headOf(deletion))
-    columns[2]?.push(zigzag(from - (last.get(id) ?? (id === by ? counter : 0))))
-    columns[3]?.push(id === by ? 0 : (places.get(id) as number) + 1)
-    last.set(id, from)
+  const width = others.length === 0 ? 3 : 4
+  const gaps: GapWalk = { runs: inserted, run: 0, at: 1 }
+  /** Where the last entry of the same `who` began. */
+  const starts = new Array<number | undefined>(others.length + 1)
+  const numbers = new Array<number>(width * count)
+  for (let i = 0; i < count; i++) {
+    const deletion = deletions[i] as Deletion
+    const { counter, id, from } = deletion
+    const who = id === by ? 0 : findReplica(others, id) + 1
+    numbers[i] = skippedBefore(gaps, counter, deletion.dots)
+    numbers[count + i] = headOf(deletion)
+    numbers[2 * count + i] = zigzag(from - (starts[who] ?? (who === 0 ? counter : 0)))
+    if (width === 4) numbers[3 * count + i] = who
+    starts[who] = from
   }
-  if (deletions.length < apartMin) writer.numbers(columns.flat(1), packer)
-  else for (const column of [[], ...columns]) writer.numbers(column, packer)
+  writer.numbers(count < apartMin ? numbers : [], packer)
+  for (let i = 0; count >= apartMin && i < width; i++) writer.numbers(numbers.slice(i * count, (i + 1) * count), packer)
 }
 
 /** How long an entry is, and whether it is one range, or single elements upwards or downwards. */
@@ -55,109 +61,116 @@ function headOf({ dots, length, step }: Deletion): number {
 }
 
 function otherIds(by: ReplicaId, deletions: readonly Deletion[]): ReplicaId[] {
-  // Most often there are none.
-  if (deletions.every(({ id }) => id === by)) return []
-  return [...new Set(deletions.map(({ id }) => id))].filter(id => id !== by).sort()
+  const ids: ReplicaId[] = []
+  for (let i = 0; i < deletions.length; i++) {
+    const { id } = deletions[i] as Deletion
+    if (id !== by) ids.push(id)
+  }
+  return ids.length < 2 ? ids : [...new Set(ids)].sort()
 }
 
 /** Reads a log, trusting nothing. */
 export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): DeleteLog {
   const others: ReplicaId[] = reader.list(() => reader.id())
-  others.forEach((id, i) => {
-    if (id === by || (i > 0 && (others[i - 1] as ReplicaId) >= id)) reader.refuse('other ids in ascending order', id)
-  })
   const width = others.length === 0 ? 3 : 4
-  const columns = readColumns(reader, width)
-  const [skips, heads, places] = columns as [readonly number[], readonly number[], readonly number[]]
-  const gaps = gapWalk(inserted)
-  const last = new Map<ReplicaId, number>()
-  const deletions = skips.map((skip, i) => {
-    const head = heads[i] as number
-    const who = width === 3 ? 0 : (columns[3]?.[i] as number)
+  const numbers = readColumns(reader, width)
+  const count = numbers.length / width
+  const gaps: GapWalk = { runs: inserted, run: 0, at: 1 }
+  const starts = new Array<number | undefined>(others.length + 1)
+  const deletions = new Array<Deletion>(count)
+  for (let i = 0; i < count; i++) {
+    const skip = numbers[i] as number
+    const head = numbers[count + i] as number
+    const who = width === 3 ? 0 : (numbers[3 * count + i] as number)
     const id = who === 0 ? by : others[who - 1]
     const length = Math.floor(head / 3) + 1
     const shape = head % 3
     const dots = shape === 0 ? 1 : length
-    const counter = gaps.next(skip, dots)
+    const counter = dotAfter(gaps, skip, dots)
     if (id === undefined || counter === undefined) return reader.refuse('a deletion by dots that insert nothing', skip)
-    const from = (last.get(id) ?? (who === 0 ? counter : 0)) + unzigzag(places[i] as number)
+    const from = (starts[who] ?? (who === 0 ? counter : 0)) + unzigzag(numbers[2 * count + i] as number)
     const isRight =
       counter + dots - 1 <= counterMax &&
       from >= 1 &&
       length <= runLengthMax &&
       from + length - 1 <= counterMax &&
       (shape === 0 || length > 1)
-    if (!isRight) return reader.refuse('a deletion of elements within bounds', [counter, from, length])
+    if (!isRight) reader.refuse('a deletion of elements within bounds', [counter, from, length])
     if (!reader.hasSeenAll(by, counter, counter + dots - 1)) reader.refuse('deletions that were seen', counter)
-    last.set(id, from)
-    return makeDeletion(counter, dots, id, from, length, shape === 2 ? -1 : 1)
-  })
-  if (others.some(id => !last.has(id))) reader.refuse('only ids that are used', others.length, 'non-canonical')
-  if (deletions.length === 1) return { closed: emptyDeleteLog().closed, last: deletions[0] as Deletion }
+    starts[who] = from
+    deletions[i] = makeDeletion(counter, dots, id, from, length, shape === 2 ? -1 : 1)
+  }
+  for (let i = 0; i < others.length; i++) {
+    const id = others[i] as ReplicaId
+    if (id === by || (i > 0 && (others[i - 1] as ReplicaId) >= id)) reader.refuse('other ids in ascending order', id)
+    if (starts[i + 1] === undefined) reader.refuse('only ids that are used', others.length, 'non-canonical')
+  }
   const log = deleteLogOf(deletions)
-  const entries = deletionsOf(log)
-  if (entries.length !== deletions.length || entries.some((entry, k) => entry.dots !== deletions[k]?.dots))
-    reader.refuse('deletion entries of maximal length', deletions.length, 'non-canonical')
+  if (count > 1 && !areMaximal(deletions, log))
+    reader.refuse('deletion entries of maximal length', count, 'non-canonical')
   return log
 }
 
-/** Few entries stand in one column, one part after the other; an empty one says that each part has its own. */
-function readColumns(reader: Reader, width: number): readonly (readonly number[])[] {
-  const first = reader.numbers(packer)
-  const count = first.length / width
+function areMaximal(deletions: readonly Deletion[], log: DeleteLog): boolean {
+  return deletionsOf(log).every((entry, i) => entry.dots === deletions[i]?.dots)
+}
+
+/** Returns all columns, one after the other. Few entries are stored like that; an empty list says that each column follows. */
+function readColumns(reader: Reader, width: number): readonly number[] {
+  let all = reader.numbers(packer)
+  let count = all.length / width
   if (count > 0) {
-    if (!Number.isInteger(count) || count >= apartMin) reader.refuse('one column of few deletions', first.length)
-    return Array.from({ length: width }, (_, i) => first.slice(i * count, (i + 1) * count))
+    if (!Number.isInteger(count) || count >= apartMin) reader.refuse('one column of few deletions', all.length)
+    return all
   }
-  const columns = Array.from({ length: width }, () => reader.numbers(packer))
-  const { length } = columns[0] as readonly number[]
-  if (length < apartMin || columns.some(column => column.length !== length))
-    reader.refuse('columns of one length', length)
-  return columns
+  for (let i = 0; i < width; i++) {
+    const column = reader.numbers(packer)
+    count ||= column.length
+    if (count < apartMin || column.length !== count) reader.refuse('columns of one length', count)
+    all = all.concat(column)
+  }
+  return all
 }
 
+/** A position among the dots that are not in `runs`. Forged dots that both insert and delete may not be read back. */
 interface GapWalk {
-  /** How many dots that insert nothing lie between the entry before and these. */
-  skipped(counter: number, dots: number): number
-  /** The first dot of the entry behind so many skipped ones; undefined where it does not fit. */
-  next(skip: number, dots: number): number | undefined
+  readonly runs: Runs
+  /** The index of the next run. */
+  run: number
+  at: number
 }
 
-/** Goes through the dots that are not in `runs`, ascending. Whoever forges dots that insert and delete may not be read back. */
-function gapWalk(runs: Runs): GapWalk {
-  let at = 1
-  let run = 0
-  /** Passes the runs that begin at the place or before it. */
-  const pass = (): void => {
-    while (run < runs.length && (runs[run] as number) <= at) {
-      at = Math.max(at, (runs[run + 1] as number) + 1)
-      run += 2
-    }
+/** Moves past the runs that begin at the position or before it. Returns where the next one begins, if there is one. */
+function passRuns(walk: GapWalk): number | undefined {
+  const { runs } = walk
+  for (; walk.run < runs.length; walk.run += 2) {
+    if ((runs[walk.run] as number) > walk.at) return runs[walk.run]
+    walk.at = Math.max(walk.at, (runs[walk.run + 1] as number) + 1)
   }
-  return {
-    skipped(counter, dots) {
-      let skip = 0
-      pass()
-      while (run < runs.length && (runs[run] as number) < counter) {
-        skip += (runs[run] as number) - at
-        at = runs[run] as number
-        pass()
-      }
-      skip += counter - at
-      at = counter + dots
-      return skip
-    },
-    next(skip, dots) {
-      let rest = skip
-      pass()
-      while (run < runs.length && (runs[run] as number) - at <= rest) {
-        rest -= (runs[run] as number) - at
-        at = runs[run] as number
-        pass()
-      }
-      const counter = at + rest
-      at = counter + dots
-      return run < runs.length && at > (runs[run] as number) ? undefined : counter
-    },
+  return undefined
+}
+
+/** Returns how many dots that insert nothing lie between the previous entry and this one. */
+function skippedBefore(walk: GapWalk, counter: number, dots: number): number {
+  let skip = 0
+  for (let next = passRuns(walk); next !== undefined && next < counter; next = passRuns(walk)) {
+    skip += next - walk.at
+    walk.at = next
   }
+  skip += counter - walk.at
+  walk.at = counter + dots
+  return skip
+}
+
+/** Returns the first dot of the entry after so many skipped dots, or undefined if it does not fit. */
+function dotAfter(walk: GapWalk, skip: number, dots: number): number | undefined {
+  let rest = skip
+  let next = passRuns(walk)
+  for (; next !== undefined && next - walk.at <= rest; next = passRuns(walk)) {
+    rest -= next - walk.at
+    walk.at = next
+  }
+  const counter = walk.at + rest
+  walk.at = counter + dots
+  return next !== undefined && walk.at > next ? undefined : counter
 }

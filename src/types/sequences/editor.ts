@@ -17,7 +17,7 @@ import {
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
 import { hangsOn, left, makeRun, type Run, right, rootRun, type Side } from './run'
 import { addRun, findRun, type RunIndex } from './run-index'
-import { appended, type Content, continues, joined, makeSpan, partOf, type Span, spanLengthMax } from './span'
+import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import {
   isEmptyTree,
   nextSpan,
@@ -49,7 +49,7 @@ import {
 
 /** A state in progress. */
 export interface Editor<C extends Content> {
-  start: SequenceState<C>
+  readonly start: SequenceState<C>
   readonly path: Path<C>
   writerLogs: ReplicaMap<WriterLog>
   /** Logs that were written to and are not yet in `writerLogs`, when there are several: setting one copies all. */
@@ -80,17 +80,10 @@ export function edit<C extends Content>(state: SequenceState<C>, owner: object |
   }
 }
 
-/** Goes on with an editor from the state that it gave. */
-export function reopen<C extends Content>(editor: Editor<C>, state: SequenceState<C>, owner: object | null): void {
-  editor.start = state
-  editor.path.owner = owner
-}
-
 /** The state as edited; the one from the start when nothing was. */
 export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   flush(editor)
   const { start, path, writerLogs, pending, floor } = editor
-  // Nodes that were changed in place keep their root: such a state is made anew all the same.
   if (path.root === start.root && writerLogs === start.writerLogs && pending === start.pending && floor === start.floor)
     return start
   return settledState(path.root, writerLogs, pending, floor, start.revivals)
@@ -175,30 +168,21 @@ export function insertBehind<C extends Content>(
 ): Piece<C> {
   const { path } = editor
   const span = spanAt(path)
-  const { run } = span
-  const offset = span.offset + path.within
-  // The next element of the chain hangs right of it.
-  if (path.within < span.length - 1)
-    return insertHanging(editor, id, counter, content, run, offset + 1, left, path.within + 1)
-  const next = nextSpan(path)
-  if (next !== undefined && hangsOn(run, offset, right, next.run, next.offset))
-    return insertHanging(editor, id, counter, content, next.run, next.offset, left, span.length)
-  if (run.id === id && run.start + offset + 1 === counter) {
-    const { length } = content
-    if (
-      span.isLive &&
-      span.content !== null &&
-      (typeof content === 'string' || span.length + length <= spanLengthMax)
-    ) {
-      const grown = makeSpan(run, span.offset, span.length + length, true, appended(span.content, content))
-      splice(path, path.at[path.depth] as number, 1, grown, null, null, length)
-    } else {
-      const more = makeSpan(run, offset + 1, length, true, content)
-      splice(path, (path.at[path.depth] as number) + 1, 0, more, null, null, length)
-    }
-    return makePiece(id, counter, length, id, counter - 1, right, content)
+  const cut = path.within + 1
+  let parent = span.run
+  let offset = span.offset + path.within
+  let side = right
+  const next = cut < span.length ? undefined : nextSpan(path)
+  if (cut < span.length) {
+    // The next element of the chain hangs right of it.
+    offset++
+    side = left
+  } else if (next !== undefined && hangsOn(parent, offset, right, next.run, next.offset)) {
+    parent = next.run
+    offset = next.offset
+    side = left
   }
-  return insertHanging(editor, id, counter, content, run, offset, right, span.length)
+  return insertHanging(editor, id, counter, content, parent, offset, side, cut)
 }
 
 function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counter: number, content: C): Piece<C> {
@@ -214,7 +198,7 @@ function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counte
   return makePiece(id, counter, content.length, rootRun.id, 0, right, content)
 }
 
-/** A run of its own, which hangs on an element; it stands `cut` elements behind the start of the span at the path. */
+/** Inserts children of an element, as a new run or as the rest of its run. They stand `cut` elements behind the start of the span at the path. */
 function insertHanging<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -226,10 +210,12 @@ function insertHanging<C extends Content>(
   cut: number,
 ): Piece<C> {
   const { length } = content
-  const run = makeRun(id, counter, parent, parentOffset, side)
-  addNewRun(editor, run)
-  putSpan(editor.path, makeSpan(run, 0, length, true, content), cut)
-  return makePiece(id, counter, length, parent.id, parent.start + parentOffset, side, content)
+  const parentCounter = parent.start + parentOffset
+  const isChain = side === right && parent.id === id && parentCounter === counter - 1
+  const run = isChain ? parent : makeRun(id, counter, parent, parentOffset, side)
+  if (!isChain) addNewRun(editor, run)
+  putSpan(editor.path, makeSpan(run, counter - run.start, length, true, content), cut)
+  return makePiece(id, counter, length, parent.id, parentCounter, side, content)
 }
 
 /** Enters a run in the log of its writer. */
@@ -243,10 +229,19 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, cut: n
   const span = spanAt(path)
   const at = path.at[path.depth] as number
   const gained = fresh.isLive ? fresh.length : 0
-  if (cut === span.length && continues(span, fresh)) splice(path, at, 1, joined(span, fresh), null, null, gained)
-  else if (cut === 0) splice(path, at, 0, fresh, null, null, gained)
-  else if (cut === span.length) splice(path, at + 1, 0, fresh, null, null, gained)
-  else splice(path, at, 1, partOf(span, 0, cut), fresh, partOf(span, cut, span.length), gained)
+  const isJoined = cut === span.length && continues(span, fresh)
+  if (cut > 0 && cut < span.length)
+    splice(path, at, 1, partOf(span, 0, cut), fresh, partOf(span, cut, span.length), gained)
+  else
+    splice(
+      path,
+      cut === 0 || isJoined ? at : at + 1,
+      Number(isJoined),
+      isJoined ? joined(span, fresh) : fresh,
+      null,
+      null,
+      gained,
+    )
 }
 
 /**

@@ -112,7 +112,11 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  return reviveAboveFloor({ ...state, revivals: state.revivals.map(withLastingHolder) }, finish(editor), waiting)
+  return reviveAboveFloor(
+    makeState(state.root, state.writerLogs, state.pending, state.floor, state.revivals.map(withLastingHolder)),
+    finish(editor),
+    waiting,
+  )
 }
 
 /** A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes over its range. */

@@ -2,8 +2,8 @@
  * The persistent B+tree of spans: the elements of a sequence in document order, run-length encoded.
  *
  * A span is a piece of one run, either visible or deleted. Each node stores its number of visible elements and its first element. So
- * the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span copies one path, or edits it in
- * place if the node has the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
+ * the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span copies one path, and reuses
+ * the arrays of nodes that have the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
  * but never join; `treeOf` rebuilds a compact tree.
  */
 
@@ -60,35 +60,32 @@ export function isEmptyTree(root: Node<unknown>): boolean {
   return root.height === 0 && root.spans.length === 0
 }
 
-function leafOf<C>(owner: object | null, spans: readonly Span<C>[], visible: number): Node<C> {
-  const first = spans[0] as Span<C>
-  return new NodeRecord(owner, 0, noKids, spans, visible, first.run, first.offset)
+/** The spans of a leaf, or the kids of an inner node. */
+type Slots<C> = (Span<C> | Node<C>)[]
+
+function nodeOf<C>(owner: object | null, height: number, slots: Slots<C>, visible: number): Node<C> {
+  const { run, offset } = slots[0] as Span<C> | Node<C>
+  const isLeaf = height === 0
+  const kids = isLeaf ? noKids : (slots as Node<C>[])
+  return new NodeRecord(owner, height, kids, isLeaf ? (slots as Span<C>[]) : noSpans, visible, run, offset)
 }
 
-function innerOf<C>(owner: object | null, height: number, kids: readonly Node<C>[], visible: number): Node<C> {
-  const first = kids[0] as Node<C>
-  return new NodeRecord(owner, height, kids, noSpans, visible, first.run, first.offset)
-}
-
-function visibleIn<C>(spans: readonly Span<C>[]): number {
+/** Makes a node, and counts its visible elements. */
+function countedNode<C>(owner: object | null, height: number, slots: Slots<C>): Node<C> {
   let visible = 0
-  for (const span of spans) if (span.isLive) visible += span.length
-  return visible
-}
-
-function visibleBelow<C>(kids: readonly Node<C>[]): number {
-  let visible = 0
-  for (const kid of kids) visible += kid.visible
-  return visible
+  for (let i = 0; i < slots.length; i++) {
+    const slot = slots[i] as Span<C> & Node<C>
+    visible += height > 0 ? slot.visible : slot.isLive ? slot.length : 0
+  }
+  return nodeOf(owner, height, slots, visible)
 }
 
 /** The tree of some spans in document order, three quarters full. O(n). */
 export function treeOf<C>(spans: readonly Span<C>[]): Node<C> {
   if (spans.length === 0) return blankTree
-  let level = parted(spans).map(part => leafOf(null, part, visibleIn(part)))
-  for (let height = 1; level.length > 1; height++) {
-    level = parted(level).map(part => innerOf(null, height, part, visibleBelow(part)))
-  }
+  let level: readonly (Span<C> | Node<C>)[] = spans
+  for (let height = 0; height === 0 || level.length > 1; height++)
+    level = parted(level).map(part => countedNode(null, height, part))
   return level[0] as Node<C>
 }
 
@@ -102,7 +99,7 @@ function parted<Slot>(slots: readonly Slot[]): Slot[][] {
 /** A path from the root to one span, which the searches set and `splice` follows; made once for many edits. */
 export interface Path<C> {
   root: Node<C>
-  /** The token of whoever builds: nodes that carry it are changed in place. Null copies every node. */
+  /** The token of whoever builds: the arrays of nodes that carry it are changed in place. Null copies them all. */
   owner: object | null
   /** The nodes from the root down to the leaf, and which slot is taken in each. */
   readonly nodes: Node<C>[]
@@ -166,76 +163,36 @@ export function splice<C>(
 ): void {
   const { nodes, owner } = path
   let level = path.depth
-  const leaf = nodes[level] as Node<C>
-  const old = leaf.spans
+  let old = nodes[level] as Node<C>
   const added = c !== null ? 3 : b !== null ? 2 : 1
-  const isOwned = owner !== null && leaf.owner === owner
-  const moved = withRoom(old as Span<C>[], from + drop, added - drop, isOwned)
-  moved[from] = a
-  if (b !== null) moved[from + 1] = b
-  if (c !== null) moved[from + 2] = c
-  let node: Node<C>
-  let split: Node<C> | null = null
-  if (moved.length <= slotsMax) {
-    node = put(leaf, isOwned, owner, noKids, moved, leaf.visible + gained)
-  } else {
-    const keep = from + added >= moved.length ? keptAtEdge : moved.length >> 1
-    const [front, back] = [moved.slice(0, keep), moved.slice(keep)]
-    const visible = visibleIn(front)
-    // Before the node is changed in place.
-    split = leafOf(owner, back, leaf.visible + gained - visible)
-    node = put(leaf, isOwned, owner, noKids, front, visible)
-  }
-  while (--level >= 0) {
-    const parent = nodes[level] as Node<C>
+  let end = from + added
+  let slots = withRoom(old.spans as Slots<C>, from + drop, added - drop, owner !== null && old.owner === owner)
+  slots[from] = a
+  if (b !== null) slots[from + 1] = b
+  if (c !== null) slots[from + 2] = c
+  for (;;) {
+    const { height } = old
+    let visible = old.visible + gained
+    let split: Node<C> | undefined
+    if (slots.length > slotsMax) {
+      const keep = end >= slots.length ? keptAtEdge : slots.length >> 1
+      split = countedNode(owner, height, slots.slice(keep))
+      slots = slots.slice(0, keep)
+      visible -= split.visible
+    }
+    // The slots of an owned node may be changed in place, so a new record for it is cheap.
+    const node = nodeOf(owner, height, slots, visible)
+    if (level-- === 0) {
+      path.root = split === undefined ? node : countedNode(owner, height + 1, [node, split])
+      return
+    }
+    old = nodes[level] as Node<C>
     const i = path.at[level] as number
-    const isMine = owner !== null && parent.owner === owner
-    if (split === null) {
-      // Most often nothing but a sum changes here.
-      let kids = parent.kids as Node<C>[]
-      if (kids[i] !== node) {
-        if (!isMine) kids = kids.slice()
-        kids[i] = node
-      }
-      node = put(parent, isMine, owner, kids, noSpans, parent.visible + gained)
-      continue
-    }
-    const kids = withRoom(parent.kids as Node<C>[], i + 1, 1, isMine)
-    kids[i] = node
-    kids[i + 1] = split
-    split = null
-    if (kids.length <= slotsMax) {
-      node = put(parent, isMine, owner, kids, noSpans, parent.visible + gained)
-    } else {
-      const keep = i + 2 >= kids.length ? keptAtEdge : kids.length >> 1
-      const [front, back] = [kids.slice(0, keep), kids.slice(keep)]
-      const visible = visibleBelow(front)
-      split = innerOf(owner, parent.height, back, parent.visible + gained - visible)
-      node = put(parent, isMine, owner, front, noSpans, visible)
-    }
+    slots = withRoom(old.kids as Slots<C>, i + 1, split === undefined ? 0 : 1, owner !== null && old.owner === owner)
+    slots[i] = node
+    if (split !== undefined) slots[i + 1] = split
+    end = i + 2
   }
-  if (split !== null) node = innerOf(owner, node.height + 1, [node, split], node.visible + split.visible)
-  path.root = node
-}
-
-/** A node with other slots: the same one where it may be changed in place. */
-function put<C>(
-  node: Node<C>,
-  isOwned: boolean,
-  owner: object | null,
-  kids: readonly Node<C>[],
-  spans: readonly Span<C>[],
-  visible: number,
-): Node<C> {
-  const first = node.height === 0 ? (spans[0] as Span<C>) : (kids[0] as Node<C>)
-  if (!isOwned) return new NodeRecord(owner, node.height, kids, spans, visible, first.run, first.offset)
-  const mine = node as { -readonly [Field in keyof Node<C>]: Node<C>[Field] }
-  mine.kids = kids
-  mine.spans = spans
-  mine.visible = visible
-  mine.run = first.run
-  mine.offset = first.offset
-  return node
 }
 
 /** The slots with those from `from` on moved by some places; the same array where it is owned and does not grow. */
@@ -383,6 +340,19 @@ export function seekElement<C extends Content>(path: Path<C>, run: Run, offset: 
   const span = spanAt(path)
   path.within = offset - span.offset
   return span.run === run && path.within >= 0 && path.within < span.length
+}
+
+/** Returns the number of visible elements before the one that a path points at. */
+export function indexAtPath<C>(path: Path<C>): number {
+  let index = spanAt(path).isLive ? path.within : 0
+  for (let level = 0; level <= path.depth; level++) {
+    const { kids, spans } = path.nodes[level] as Node<C>
+    for (let i = (path.at[level] as number) - 1; i >= 0; i--) {
+      if (level < path.depth) index += (kids[i] as Node<C>).visible
+      else if ((spans[i] as Span<C>).isLive) index += (spans[i] as Span<C>).length
+    }
+  }
+  return index
 }
 
 /** Returns the dot of the element that a path points at. */

@@ -60,7 +60,7 @@ export interface Patch {
 
 /** The parts that wait for elements that have not arrived. */
 export interface Pending<C> {
-  /** The pieces again, ascending by parent. It is null until a tree needs it, and whoever replaces `pieces` may reset it. */
+  /** The pieces again, ascending by parent. It is null until a tree needs it, and code that replaces `pieces` may reset it. */
   readonly byParent: Sorted<Piece<C>> | null
   /** Ascending by dot. Only a piece of many values may be continued by another; `piecesOf` joins those. */
   readonly pieces: Sorted<Piece<C>>
@@ -139,7 +139,7 @@ export function noPendingPlaced<C>(): Pending<C> {
 
 /** Pending pieces and nothing else. */
 export function pendingPieces<C>(pieces: readonly Piece<C>[]): Pending<C> {
-  return new PendingRecord<C>(null, pieces, null, nothing, nothing, [])
+  return new PendingRecord<C>(null, pieces, null, nothing, nothing, nothingPending.patches)
 }
 
 /** Makes a state; all are made here. */
@@ -256,8 +256,6 @@ function spansOf<C extends Content>(run: Run, content: C): Span<C>[] {
 
 /** The delta of deletions of one writer. */
 export function deleteDelta<C extends Content>(by: ReplicaId, deletions: readonly Deletion[]): SequenceState<C> {
-  const [only] = deletions as readonly [Deletion]
-  const deletes = deletions.length === 1 ? { closed: emptyDeleteLog().closed, last: only } : deleteLogOf(deletions)
-  const writerLog: WriterLog = { runs: noWriterLog().runs, deletes }
+  const writerLog: WriterLog = { runs: emptyWriterLog.runs, deletes: deleteLogOf(deletions) }
   return makeState<C>(emptyTree(), { ids: [by], values: [writerLog] }, noPending(), nothing)
 }

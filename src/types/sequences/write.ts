@@ -14,6 +14,7 @@ import { packer } from '../../core/codec/pack'
 import { writeReplicaMap } from '../../core/codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
+import { deletionsOf } from './delete-log'
 import { writeDeletions } from './deletion-columns'
 import { piecesOf } from './pending'
 import { relinked } from './relink'
@@ -106,7 +107,7 @@ export function writeSequence<C extends Content>(
     eachReplica(deleters, ({ runs, deletes }, id) => {
       writer.beginTuple()
       writer.id(id)
-      writeDeletions(writer, id, deletes, insertedBy(runs, lengths))
+      writeDeletions(writer, id, deletionsOf(deletes), insertedBy(runs, lengths))
       writer.end()
     })
     writer.end()
@@ -262,7 +263,8 @@ function tokensOf(
   return { tokens, starts }
 }
 
-function writePiece<C extends Content>(writer: Writer, piece: Piece<C>, kind: ContentKind<C>): void {
+/** Writes one pending piece. */
+export function writePiece<C extends Content>(writer: Writer, piece: Piece<C>, kind: ContentKind<C>): void {
   const { id, counter, length, parentId, parentCounter, side, content } = piece
   const isChain = side === right && parentId === id && parentCounter === counter - 1
   const how = isChain ? hangs.chain : parentCounter === 0 ? hangs.root : side === right ? hangs.right : hangs.left

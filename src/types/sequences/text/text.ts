@@ -3,20 +3,26 @@
  */
 
 import { InvariantError, show } from '../../../core/base/error'
-import { memoByIdentity, once } from '../../../core/base/memo'
+import { once } from '../../../core/base/memo'
 import { withPrototype } from '../../../core/base/prototype'
+import type { Reader } from '../../../core/codec/format'
 import type { Crdt, Scope } from '../../contract'
 import { refuse } from '../../plain'
 import { textContent } from '../content'
 import { textCutting } from '../cut'
-import { deleteAt, type Editor, edit, finish, insertAtStart, insertBehind, reopen } from '../editor'
 import { type Replacement, replacements } from '../myers'
 import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
-import { eachSpan, type Node, nextSpan, type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
-import { deleteDelta, insertDelta, type SequenceState } from '../state'
+import { type Node, type Path, pathIn, seekIndex, spanAt } from '../span-tree'
+import type { SequenceState } from '../state'
 import { restoreSequence } from '../undo'
+import { asEdit, editDelta, isEdit, writeEdit } from './edit-delta'
+import { editAtCursor, editTree, extended, isTail, lengthOf, type Tail, textEditor, withoutCopiedTail } from './tail'
+import { joinTexts } from './text-join'
+import { viewText } from './text-value'
 import { isHigh, isLow, wellFormed } from './unicode'
+
+export { viewText }
 
 /** The internal state of a text. Treat it as opaque. */
 export type TextState = SequenceState<string>
@@ -71,8 +77,14 @@ export function text(): Text {
 
 /** All texts are of one type, so that schemas can be compared by their types. */
 const plainText = /* @__PURE__ */ once((): Text => {
+  const parts = sequenceParts(textContent)
   return {
-    ...sequenceParts(textContent),
+    ...parts,
+    join: joinTexts,
+    alive: state => lengthOf(state) > 0,
+    write: (writer, state) =>
+      isEdit(state) ? writeEdit(writer, state) : parts.write(writer, writer.isCopy ? withoutCopiedTail(state) : state),
+    read: Object.assign((reader: Reader) => asEdit(parts.read(reader)), { editDelta }),
     tag: 'text',
     version: 1,
     kind: 'causal',
@@ -84,63 +96,23 @@ const plainText = /* @__PURE__ */ once((): Text => {
   }
 })
 
-/** The text that a state shows. */
-export const viewText: (state: TextState) => string = /* @__PURE__ */ memoByIdentity((state: TextState): string => {
-  let shown = ''
-  eachSpan(state.root, ({ isLive, content }) => {
-    if (isLive) shown += content
-  })
-  // Only foreign operations can have cut a pair.
-  return wellFormed(shown)
-})
-
 /** The mutators share their functions: they are made for every change. */
 interface OpenText extends TextEdit {
   readonly scope: Scope<TextState>
-  /** The editor of the edit before, to go on with where nothing else has come in between, and the state that it gave. */
-  editor: Editor<string> | null
-  state: TextState | null
 }
 
 const methods: TextEdit & ThisType<OpenText> = {
   get length() {
-    return this.scope.peek().root.visible
+    return lengthOf(this.scope.peek())
   },
   insert(index, text) {
-    const { scope } = this
-    const state = scope.peek()
-    checkIndex('insert', index, state.root.visible)
-    if (typeof text !== 'string') throw wrong('insert', 'a string', text)
-    if (text.length === 0) return
-    const content = wellFormed(text)
-    const editor = openEditor(this, state)
-    const counter = scope.take(content.length)
-    const insert = seekBetweenPairs(editor.path, state, index) ? insertBehind : insertAtStart
-    const piece = insert(editor, scope.writer, counter, content)
-    this.state = finish(editor)
-    scope.emit(scope.needsDelta() ? insertDelta(piece) : state, this.state)
+    spliceText(this.scope, 'insert', index, 0, text)
   },
   delete(index, count = 1) {
-    const { scope } = this
-    const state = scope.peek()
-    const { visible } = state.root
-    checkIndex('delete', index, visible)
-    if (!Number.isInteger(count) || count < 0 || index + count > visible)
-      throw wrong('delete', `a count from 0 to ${visible - index}, as the text has ${visible} units`, count)
-    if (count === 0) return
-    const { from, to } = wholeUnits(state, index, index + count)
-    const editor = openEditor(this, state)
-    const deletions = deleteAt(editor, scope.writer, from, to - from, scope)
-    this.state = finish(editor)
-    scope.emit(scope.needsDelta() ? deleteDelta(scope.writer, deletions) : state, this.state)
+    spliceText(this.scope, 'delete', index, count, '')
   },
-  replace(index, count, text) {
-    if (typeof text !== 'string') throw wrong('replace', 'a string', text)
-    checkIndex('replace', index, this.length)
-    // Where a pair that the index cuts begins.
-    const at = pairStart(this.scope.peek(), index)
-    this.delete(index, count)
-    this.insert(at, text)
+  replace(index, count = 1, text) {
+    spliceText(this.scope, 'replace', index, count, text)
   },
   set(text) {
     reconcileText(this.scope, text)
@@ -153,23 +125,37 @@ const methods: TextEdit & ThisType<OpenText> = {
 /** The maker of mutators: a constructor whose prototype has them, since they are made for every change. */
 const OpenTextRecord = /* @__PURE__ */ withPrototype(
   class {
-    constructor(
-      readonly scope: Scope<TextState>,
-      public editor: Editor<string> | null = null,
-      public state: TextState | null = null,
-    ) {}
+    constructor(readonly scope: Scope<TextState>) {}
   },
   methods,
 )
 
-function openEditor(open: OpenText, state: TextState): Editor<string> {
-  const { editor, scope } = open
-  if (editor !== null && state === open.state) {
-    reopen(editor, state, scope.owner())
-    return editor
+/** All edits share one function, so that keystrokes make the engine compile it for the rare edits too. */
+function spliceText(scope: Scope<TextState>, what: string, index: number, count: number, text: string): void {
+  const state = scope.peek()
+  const length = lengthOf(state)
+  if (!Number.isInteger(index) || index < 0 || index > length)
+    throw wrong(what, `an index from 0 to ${length}, as the text has ${length} units`, index)
+  if (typeof text !== 'string') throw wrong(what, 'a string', text)
+  if (!Number.isInteger(count) || count < 0 || index + count > length)
+    throw wrong('delete', `a count from 0 to ${length - index}, as the text has ${length} units`, count)
+  if (count === 0 && text === '') return
+  const content = text === '' ? text : wellFormed(text)
+  const { writer } = scope
+  const taken = count === 0 ? content.length : 1
+  const counter = scope.take(taken)
+  const keystroke = isTail(state) ? editAtCursor(state, writer, counter, index, count, content) : undefined
+  const longer = keystroke && extended(state as Tail, keystroke)
+  if (longer !== undefined) {
+    scope.emit(keystroke as TextState, longer)
+    return
   }
-  open.editor = edit(state, scope.owner())
-  return open.editor
+  const editor = textEditor(state, scope.owner())
+  const from = cutsPairIn(editor.path, index) ? index - 1 : index
+  const to = count === 0 ? from : index + count + Number(cutsPairIn(editor.path, index + count))
+  const edited = editTree(editor, writer, counter, from, to - from, content)
+  if (edited.next > counter + taken) scope.take(edited.next - counter - taken)
+  scope.emit(edited.delta, edited.state)
 }
 
 /** The mutators in a scope. */
@@ -192,33 +178,13 @@ export function setText(edit: Pick<TextEdit, 'replace'>, now: string, next: stri
     edit.replace(at, removed, wanted.slice(from, to))
 }
 
-function checkIndex(what: string, index: number, length: number): void {
-  if (!Number.isInteger(index) || index < 0 || index > length)
-    throw wrong(what, `an index from 0 to ${length}, as the text has ${length} units`, index)
-}
-
 function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `Text ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
 }
 
-/**
- * Like `seekGap`, but stops before a pair that the index would cut. Reads the unit on the left only if the one on the right is
- * half of a pair: reading flattens what is being typed.
- */
-function seekBetweenPairs(path: Path<string>, state: TextState, index: number): boolean {
-  if (!seekGap(path, index)) return false
-  const { length, content } = spanAt(path)
-  const next = path.within + 1
-  const unit = next < length ? content?.charCodeAt(next) : nextSpan(path)?.content?.charCodeAt(0)
-  return !isLow(unit ?? 0) || seekGap(path, pairStart(state, index))
-}
-
 /** A range made larger where its ends would cut surrogate pairs. */
 export function wholeUnits(state: TextState, from: number, to: number): { readonly from: number; readonly to: number } {
-  return {
-    from: isLow(unitIn(state.root, from)) ? pairStart(state, from) : from,
-    to: isHigh(unitIn(state.root, to - 1)) && cutsPair(state, to) ? to + 1 : to,
-  }
+  return { from: pairStart(state, from), to: to + Number(cutsPair(state, to)) }
 }
 
 /** The index, or one less where it would cut a surrogate pair. */
@@ -228,13 +194,20 @@ export function pairStart(state: TextState, index: number): number {
 
 /** Whether an index lies between the halves of a surrogate pair. */
 export function cutsPair(state: TextState, index: number): boolean {
-  if (index === 0 || index === state.root.visible) return false
-  return isLow(unitIn(state.root, index)) && isHigh(unitIn(state.root, index - 1))
+  return cutsPairIn(pathIn(state.root, null), index)
+}
+
+/** Reads the unit before the index only if it must, since reading flattens the text that is being typed. */
+function cutsPairIn(path: Path<string>, index: number): boolean {
+  return index > 0 && index < path.root.visible && isLow(unitAt(path, index)) && isHigh(unitAt(path, index - 1))
 }
 
 /** The UTF-16 unit at an index. O(log n). */
 export function unitIn(root: Node<string>, index: number): number {
-  const path = pathIn(root, null)
+  return unitAt(pathIn(root, null), index)
+}
+
+function unitAt(path: Path<string>, index: number): number {
   seekIndex(path, index)
   return (spanAt(path).content as string).charCodeAt(path.within)
 }

@@ -5,7 +5,7 @@ import { isWellFormed } from '../../../core/clock/replica-id'
 
 /** The text itself when it is well-formed. */
 export function wellFormed(text: string): string {
-  if (text.length === 1) return (text.charCodeAt(0) & 0xf800) === 0xd800 ? '\ufffd' : text
+  if (text.length === 1) return isSurrogate(text.charCodeAt(0)) ? '\ufffd' : text
   // Without the flag u the class matches every half; a pair is matched first, and stays.
   return isWellFormed(text)
     ? text
@@ -20,4 +20,9 @@ export function isHigh(unit: number): boolean {
 /** Whether it is the second half. */
 export function isLow(unit: number): boolean {
   return (unit & 0xfc00) === 0xdc00
+}
+
+/** Whether it is either half. */
+export function isSurrogate(unit: number): boolean {
+  return (unit & 0xf800) === 0xd800
 }

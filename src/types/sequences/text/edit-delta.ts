@@ -1,0 +1,108 @@
+/**
+ * The delta of one edit of a text: a deletion, an insertion, or both.
+ *
+ * It is one small object, which is hashed, encoded and merged directly. Other code reads it as an ordinary state.
+ */
+import { withPrototype } from '../../../core/base/prototype'
+import type { ReplicaId } from '../../../core/clock/replica-id'
+import type { Writer } from '../../../core/codec/format'
+import { firstOf } from '../../../core/collections/sorted'
+import { textContent } from '../content'
+import { type Deletion, deletionsOf } from '../delete-log'
+import { writeDeletions } from '../deletion-columns'
+import { deleteDelta, insertDelta, makeState, type Piece, type SequenceState } from '../state'
+import { parts, writePiece } from '../write'
+import { lazyParts } from './lazy-state'
+
+type State = SequenceState<string>
+
+/** The delta of one edit. It has a piece or a deletion. */
+export interface EditDelta extends State {
+  readonly writer: ReplicaId
+  /** The entries of the writer's delete log. None of them deletes a part of the piece. */
+  readonly deletions: readonly Deletion[]
+  /** It has content, and a parent other than the root. */
+  readonly piece: Piece<string> | undefined
+}
+
+const EditRecord = /* @__PURE__ */ withPrototype(
+  class {
+    constructor(
+      readonly writer: ReplicaId,
+      readonly deletions: readonly Deletion[],
+      readonly piece: Piece<string> | undefined,
+    ) {}
+
+    build(): State {
+      const { writer, deletions, piece } = this
+      const deleted = deleteDelta<string>(writer, deletions)
+      if (piece === undefined) return deleted
+      const inserted = insertDelta(piece)
+      return deletions.length === 0
+        ? inserted
+        : makeState(deleted.root, deleted.writerLogs, inserted.pending, deleted.floor)
+    }
+  },
+  lazyParts,
+)
+
+/** Makes the delta of an edit. */
+export function editDelta(writer: ReplicaId, deletions: readonly Deletion[], piece?: Piece<string>): EditDelta {
+  return new EditRecord(writer, deletions, piece) as unknown as EditDelta
+}
+
+/** Returns true for the delta of one edit, and for a copy of it. */
+export function isEdit(state: State): state is EditDelta {
+  return (state as EditDelta).deletions !== undefined
+}
+
+/** Returns the delta of an edit, or undefined if a deletion might concern the piece. */
+export function safeEdit(
+  writer: ReplicaId,
+  deletions: readonly Deletion[],
+  piece?: Piece<string>,
+): EditDelta | undefined {
+  const end = piece?.counter ?? Infinity
+  return deletions.some(({ id, from, length }) => id === writer && from + length > end)
+    ? undefined
+    : editDelta(writer, deletions, piece)
+}
+
+/** Returns a decoded state as the delta of one edit, if it can be one. */
+export function asEdit(state: State): State {
+  const { writerLogs, pending, floor, revivals } = state
+  const { gone, lost, dropped, pieces } = pending
+  const piece = firstOf(pieces)
+  const { ids, values } = writerLogs
+  const writer = ids[0] ?? piece?.id
+  const hasMore = gone !== null || lost.ids.length + dropped.ids.length + floor.ids.length + revivals.length > 0
+  if (writer === undefined || hasMore || ids.length > 1 || pieces.length > 1) return state
+  if (piece !== undefined && (piece.id !== writer || piece.content === null)) return state
+  return safeEdit(writer, values[0] === undefined ? [] : deletionsOf(values[0].deletes), piece) ?? state
+}
+
+/** Makes the same calls as `writeSequence` would. */
+export function writeEdit(writer: Writer, { writer: by, deletions, piece }: EditDelta): void {
+  writer.beginTuple()
+  writer.uint((deletions.length > 0 ? parts.deletions : 0) + (piece === undefined ? 0 : parts.pieces))
+  if (deletions.length > 0) {
+    writer.beginList(1)
+    writer.beginTuple()
+    writer.id(by)
+    writeDeletions(writer, by, deletions, [])
+    writer.end()
+    writer.end()
+  }
+  if (piece !== undefined) {
+    writer.beginList(1)
+    writer.beginTuple()
+    writePiece(writer, piece, textContent)
+    writer.end()
+    writer.end()
+  }
+  writer.end()
+  for (let i = 0; i < deletions.length; i++) {
+    const { id, from, length } = deletions[i] as Deletion
+    writer.gone(id, from, from + length - 1)
+  }
+}

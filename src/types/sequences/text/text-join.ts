@@ -1,0 +1,88 @@
+/**
+ * Joins texts, with a lane for the delta of one edit.
+ *
+ * Such a delta is applied as a local edit at the index of the element that it names. If that produces the same delta, the state
+ * is the join. Concurrent edits at the same position produce another one, and go through the general join.
+ */
+import { hasSeen } from '../../../core/clock/causal-context'
+import { getOf } from '../../../core/clock/replica-map'
+import { type Seen, touchesOnlyNamed } from '../../contract'
+import { type Deletion, lastDot } from '../delete-log'
+import { isFound, openWriterLog } from '../editor'
+import { joinSequences } from '../join'
+import { indexAtPath, spanAt } from '../span-tree'
+import { emptyState, type Piece, type SequenceState } from '../state'
+import { type EditDelta, isEdit, safeEdit } from './edit-delta'
+import { editTree, extended, isTail, textEditor } from './tail'
+
+type State = SequenceState<string>
+
+/** The join of two texts. */
+export function joinTexts(a: State, b: State, seenByA: Seen, seenByB: Seen, owner: object | null): State {
+  return (touchesOnlyNamed(seenByB) && joinEdit(a, b, seenByA)) || joinSequences(a, b, seenByA, seenByB, owner, null)
+}
+
+/** Returns undefined unless `b` is empty or one edit, and applying it is simple. */
+function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
+  if (isEdit(a)) return b === emptyState() ? a : isEdit(b) ? replacement(a, b) : undefined
+  const { pending, floor, revivals } = isTail(a) ? a.base : a
+  const { gone, pieces, dropped } = pending
+  if (gone === null || gone.ids.length + pieces.length + dropped.ids.length + revivals.length > 0) return undefined
+  // A record joins each of its fields, and most of them are empty in a delta.
+  if (!isEdit(b)) return b === emptyState() ? a : undefined
+  const { writer, deletions, piece } = b
+  const first = deletions.length > 0 ? deletions[0] : undefined
+  const counter = (first ?? (piece as Piece<string>)).counter
+  // A compaction may have forgotten the deletions, or dropped the piece.
+  if (
+    floor.ids.length > 0 &&
+    (counter <= (getOf(floor, writer) ?? 0) || hasSeen(seenByA, writer, piece?.counter ?? counter))
+  )
+    return undefined
+  const longer = isTail(a) ? extended(a, b) : undefined
+  if (longer !== undefined) return longer
+  // Nodes of `a` lack this token, so `a` is intact if the lane fails.
+  const editor = textEditor(a, {})
+  const { path } = editor
+  openWriterLog(editor, writer)
+  const added = piece as Piece<string>
+  const element = first ? { id: first.id, counter: first.from } : { id: added.parentId, counter: added.parentCounter }
+  if (counter <= lastDot(editor.deletes) || !isFound(editor, element)) return undefined
+  const index = indexAtPath(path) + (first === undefined && spanAt(path).isLive ? added.side : 0)
+  let count = 0
+  for (let i = 0; i < deletions.length; i++) count += (deletions[i] as Deletion).length
+  if (index + count > path.root.visible) return undefined
+  const { state, delta } = editTree(editor, writer, counter, index, count, piece?.content ?? '')
+  return isSameEdit(delta as EditDelta, b) ? state : undefined
+}
+
+/** Both have the same writer and content. */
+function isSameEdit(a: EditDelta, { deletions, piece }: EditDelta): boolean {
+  for (let i = 0; i < deletions.length; i++) {
+    const x = a.deletions[i]
+    const y = deletions[i] as Deletion
+    if (
+      x?.counter !== y.counter ||
+      x.dots !== y.dots ||
+      x.id !== y.id ||
+      x.from !== y.from ||
+      x.length !== y.length ||
+      x.step !== y.step
+    )
+      return false
+  }
+  const own = a.piece
+  return (
+    own?.counter === piece?.counter &&
+    own?.parentCounter === piece?.parentCounter &&
+    own?.parentId === piece?.parentId &&
+    own?.side === piece?.side
+  )
+}
+
+/** Joins a deletion and an insertion into one edit. */
+function replacement(a: EditDelta, { writer, deletions, piece }: EditDelta): EditDelta | undefined {
+  return a.piece === undefined && deletions.length === 0 && a.writer === writer
+    ? safeEdit(writer, a.deletions, piece)
+    : undefined
+}

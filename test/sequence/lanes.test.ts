@@ -1,0 +1,212 @@
+// The tail, the lanes for one edit and the cached value must not be observable: a text without them has the same bytes.
+
+import {
+  type AnyCrdt,
+  change,
+  compact,
+  type Delta,
+  decode,
+  decodeNext,
+  deltaStream,
+  encode,
+  encodeNext,
+  merge,
+  type Replica,
+  record,
+  replica,
+  type Text,
+  type TextEdit,
+  text,
+  undo,
+  undoHistory,
+  view,
+} from 'meldkit'
+import { describe, expect, test } from 'vitest'
+import { versionOf } from '../../src/core/clock/causal-context'
+import { textContent } from '../../src/types/sequences/content'
+import { sequenceParts } from '../../src/types/sequences/sequence-parts'
+import { eachSpan } from '../../src/types/sequences/span-tree'
+import { makeState } from '../../src/types/sequences/state'
+import { editDelta, isEdit } from '../../src/types/sequences/text/edit-delta'
+import { isTail } from '../../src/types/sequences/text/tail'
+import type { TextState } from '../../src/types/sequences/text/text'
+import { type Dice, diceFrom } from '../check/support/dice'
+import { deepFreeze } from '../clock/history'
+import { byDepth } from '../support/depth'
+
+const Fast = text()
+
+const ordinary = (state: TextState): TextState =>
+  state === Fast.bottom ? state : makeState(state.root, state.writerLogs, state.pending, state.floor, state.revivals)
+
+/** Uses the general join, writer and reader, and never continues a tail. */
+const Plain: Text = {
+  ...Fast,
+  ...(sequenceParts(textContent) as Text),
+  edit: scope =>
+    Fast.edit({
+      ...scope,
+      emit: (delta, next) => scope.emit(ordinary(delta), next && ordinary(next)),
+      owner: () => null,
+    }),
+  view(state) {
+    let shown = ''
+    eachSpan(state.root, span => {
+      if (span.isLive) shown += span.content
+    })
+    return shown
+  },
+}
+
+const typed = ['a', 'b', 'c', 'd', 'e', 'f', 'word', 'é', '😀', 'x'.repeat(70)]
+
+/** Returns a writer who mostly goes on at the cursor. */
+function typist(roll: Dice): (length: number) => (edit: TextEdit) => void {
+  let [cursor, habit] = [0, 0]
+  return length => {
+    if (roll(5) === 0) habit = roll(8)
+    if (roll(8) === 0 || cursor > length) cursor = roll(length + 1)
+    const [at, inserted] = [cursor, typed[roll(typed.length)]!]
+    const count = Math.min(length - at, 1 + roll(roll(6) === 0 ? 90 : 6))
+    if (habit === 0 && at > 0) {
+      cursor--
+      return edit => edit.delete(at - 1)
+    }
+    if (habit === 1 && count > 0) return edit => edit.delete(at)
+    if (habit === 2) return edit => edit.delete(at, count)
+    cursor += inserted.length
+    if (habit === 3) return edit => edit.replace(at, count, inserted)
+    if (habit !== 4) return edit => edit.insert(at, inserted)
+    return edit => {
+      edit.delete(at, count)
+      edit.insert(Math.min(at, edit.length), inserted)
+      if (count % 2 === 0) edit.insert(Math.min(at + inserted.length, edit.length), '!')
+    }
+  }
+}
+
+/** Runs a random history of three writers, and returns all that can be observed, and what the lanes did. */
+function history(type: Text, seed: number) {
+  const roll = diceFrom(seed)
+  const writers = ['a', 'b', 'c'].map(id => ({
+    now: replica(type, id),
+    next: typist(roll),
+    inbox: [] as Delta<Text>[],
+  }))
+  const observed: string[] = []
+  const sent: Delta<Text>[] = []
+  const counts = { typed: 0, deleted: 0, received: 0 }
+  const isCalm = seed % 3 > 0
+  let one = writers[0]!
+  for (let step = 0; step < 150; step++) {
+    if (roll(10) === 0) one = writers[roll(3)]!
+    const before = one.now
+    // Reading the value would fold the tail.
+    let length = 0
+    change(type, before, edit => {
+      length = edit.length
+    })
+    const made = [change(type, before, one.next(length))]
+    const after = made[0]![0]
+    const event = roll(isCalm ? 400 : 40)
+    if (event === 0) {
+      const undone = undo(type, after, record(type, undoHistory(type), before, after))
+      made.push([undone.replica, undone.delta])
+    } else if (event === 1) made.push(compact(type, after, versionOf(after.seen)))
+    one.now = made.at(-1)![0]
+    const { state } = one.now
+    if (isTail(state) && state.typed !== '') counts.typed++
+    if (isTail(state) && (state.deleted?.dots ?? 0) > 1) counts.deleted++
+    for (const [, delta] of made) {
+      observed.push(encode(type, delta).join())
+      if (delta.seen.ids.length > 0) sent.push(delta)
+      for (const other of writers)
+        if (other !== one) other.inbox.push(roll(2) ? delta : decode(type, encode(type, delta)))
+    }
+    for (const other of writers) {
+      while (other.inbox.length > 0 && roll(isCalm ? 12 : 2) > 0) {
+        const [delta] = other.inbox.splice(roll(isCalm ? 40 : 4) === 0 ? roll(other.inbox.length) : 0, 1)
+        other.now = merge(type, other.now, delta!)
+        if (isTail(other.now.state)) counts.received++
+      }
+      const look = roll(40)
+      if (look < 3) observed.push(view(type, other.now))
+      if (look === 3) observed.push(encode(type, other.now).join())
+      if (look === 4) other.now = deepFreeze({ ...other.now })
+      if (look === 5) other.now = structuredClone(other.now)
+    }
+  }
+  for (const { now, inbox } of writers) {
+    const last = inbox.reduce<Replica<Text>>((all, delta) => merge(type, all, delta), now)
+    observed.push(view(type, last), encode(type, last).join())
+  }
+  return { observed, sent, counts }
+}
+
+describe('the lanes of a text', () => {
+  const seeds = Array.from({ length: byDepth(24, 200, 5_000) }, (_, i) => i + 1)
+
+  test('give the same deltas, versions and values as the general code', () => {
+    const all = { typed: 0, deleted: 0, received: 0 }
+    for (const seed of seeds) {
+      const { observed, counts } = history(Fast, seed)
+      expect(observed, `seed ${seed}`).toEqual(history(Plain, seed).observed)
+      for (const name of ['typed', 'deleted', 'received'] as const) all[name] += counts[name]
+    }
+    expect(Math.min(...Object.values(all))).toBeGreaterThan(seeds.length)
+  })
+
+  test('the comparison catches a join that leaves out the deletions of a replacement', () => {
+    const kept = (b: TextState) => (isEdit(b) && b.piece ? editDelta(b.writer, [], b.piece) : b)
+    const Mutant: Text = { ...Fast, join: (a, b, ...rest) => Fast.join(a, kept(b), ...rest) }
+    expect(history(Mutant, 1).observed).not.toEqual(history(Plain, 1).observed)
+  })
+
+  test('read damaged messages of a stream as the general reader does', () => {
+    let made = 0
+    const counted: typeof editDelta = (...parts) => {
+      made++
+      return editDelta(...parts)
+    }
+    const Counting: Text = { ...Fast, read: Object.assign(Fast.read.bind(null), { editDelta: counted }) }
+    const outcome = (type: AnyCrdt, ...rest: [ReturnType<typeof deltaStream>, Uint8Array]): unknown => {
+      try {
+        const [delta, { ids, marks }] = decodeNext(type, ...rest, { stampMax: 160 })
+        return JSON.stringify([encode(Plain, delta as Delta<Text>).join(), delta.ahead, ids, marks])
+      } catch (error) {
+        return String(error)
+      }
+    }
+    let tried = 0
+    for (const seed of seeds.slice(0, seeds.length / 4)) {
+      const roll = diceFrom(seed)
+      let [out, into] = [deltaStream(), deltaStream()]
+      for (const delta of history(Fast, seed).sent) {
+        const [bytes, next] = encodeNext(Fast, out, delta)
+        for (let i = 0; i < 12; i++, tried++) {
+          const damaged = [...bytes]
+          for (let faults = i === 0 ? 0 : 1 + roll(2); faults > 0; faults--) {
+            const at = roll(damaged.length)
+            const byte = [roll(4), roll(256), damaged[at]! + 1, damaged[at]! - 1, damaged[at]! + 3][roll(5)]!
+            damaged.splice(at, roll(6) === 0 ? 0 : 1, ...(roll(6) === 0 ? [] : [byte]))
+          }
+          const message = Uint8Array.from(damaged)
+          const [fast, plain] = [outcome(Counting, into, message), outcome(Plain, into, message)]
+          if (fast !== plain) expect(fast, `seed ${seed}: ${message}`).toBe(plain)
+        }
+        out = next
+        into = decodeNext(Fast, into, bytes)[1]
+      }
+    }
+    expect(made).toBeGreaterThan(tried / 12)
+  })
+
+  test('a delta and a version with a tail can be copied by JSON', () => {
+    let [now, delta] = change(Fast, replica(Fast, 'a'), edit => edit.insert(0, 'green'))
+    const reader = merge(Fast, replica(Fast, 'b'), delta)
+    ;[now, delta] = change(Fast, now, edit => edit.insert(5, ' tea'))
+    expect([isTail(now.state), isEdit(delta.state)]).toEqual([true, true])
+    expect(view(Fast, JSON.parse(JSON.stringify(now)))).toBe('green tea')
+    expect(view(Fast, merge(Fast, reader, JSON.parse(JSON.stringify(delta))))).toBe('green tea')
+  })
+})
