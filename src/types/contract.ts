@@ -224,7 +224,7 @@ export interface KeyOf {
   readonly restoreBytes?: (next: unknown, now?: unknown) => unknown
 }
 
-/** `removed` items from `at` on give way to the items of the next array from `from` up to `to`. @internal */
+/** `removed` items from `at` on are replaced by the items of the next array from `from` up to `to`. @internal */
 export interface ChangedRange {
   readonly at: number
   readonly removed: number

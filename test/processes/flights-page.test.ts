@@ -6,8 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { chromium as engine, type Page } from 'playwright'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../scripts/chromium.mjs'
+import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { root } from '../support/source'
 
 const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
@@ -41,7 +40,7 @@ const says = (page: Page, region: string, guarantee: string, text: RegExp) =>
   expect.poll(() => status(page, region, guarantee), patience).toMatch(text)
 
 test.skipIf(isMissing)('a replica is cut off, and comes back', { timeout: 300_000 }, async () => {
-  const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
+  const browser = await engine.launch(launchOptions())
   try {
     const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } })
     const errors: string[] = []

@@ -5,8 +5,7 @@ import { join } from 'node:path'
 import { chromium as engine } from 'playwright'
 import { createServer } from 'vite'
 import { expect, test } from 'vitest'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../scripts/chromium.mjs'
+import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { alias } from '../../vitest.config'
 import { root } from '../support/source'
 
@@ -47,7 +46,7 @@ test.skipIf(isMissing)(
       resolve: { alias },
       server: { host: '127.0.0.1', port: 0, fs: { strict: false } },
     })
-    const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
+    const browser = await engine.launch(launchOptions())
     try {
       await server.listen()
       const page = await browser.newPage()

@@ -5,8 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Browser, type BrowserContext, chromium as engine, type Page } from 'playwright'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../scripts/chromium.mjs'
+import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { open } from '../../src/store/index'
 import { pageScript } from './support/page-script'
@@ -65,11 +64,7 @@ test.skipIf(isMissing)(
   async () => {
     // Playwright turns the cache off for pages that are left.
     const ignoreDefaultArgs = ['--disable-back-forward-cache']
-    const browser = await engine.launch({
-      executablePath: chromium,
-      args: ['--no-sandbox', '--disable-gpu'],
-      ignoreDefaultArgs,
-    })
+    const browser = await engine.launch({ ...launchOptions(), ignoreDefaultArgs })
     try {
       const { phone, ann, bob, cy } = await threeTabs(browser)
       for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy')
@@ -105,7 +100,7 @@ test.skipIf(isMissing)(
   'a worker that is terminated is missed, and a lost network is seen',
   { timeout: 300_000 },
   async () => {
-    const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
+    const browser = await engine.launch(launchOptions())
     try {
       const { phone, ann, bob, cy } = await threeTabs(browser)
       // A worker is not told that it ends.
@@ -129,7 +124,7 @@ test.skipIf(isMissing)(
 )
 
 test.skipIf(isMissing)('a page that is reloaded ten times goes on as one writer', { timeout: 300_000 }, async () => {
-  const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
+  const browser = await engine.launch(launchOptions())
   try {
     const page = await tab(await browser.newContext(), 'reader', 'eve')
     const writers = new Set<unknown>()

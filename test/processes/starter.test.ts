@@ -7,8 +7,7 @@ import { delimiter, join } from 'node:path'
 import { build } from 'esbuild'
 import { chromium as engine, type Page } from 'playwright'
 import { expect, onTestFinished, test } from 'vitest'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../scripts/chromium.mjs'
+import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { distName, entries } from '../../scripts/entries.mjs'
 import { freePorts } from '../../scripts/servers/ports'
 import { root } from '../support/source'
@@ -66,7 +65,7 @@ test.skipIf(isMissing || process.platform === 'win32')(
       return child
     }
     const server = await start(JSON.parse(read('package.json')).scripts.start)
-    const browser = await engine.launch({ executablePath: chromium })
+    const browser = await engine.launch(launchOptions())
     onTestFinished(() => browser.close())
     const errors: unknown[] = []
     const says = (page: Page, text: string) => expect.poll(() => page.locator('main').innerText()).toContain(text)

@@ -7,8 +7,7 @@ import { join } from 'node:path'
 import { chromium as engine, type Page } from 'playwright'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { serve } from '../../examples/tabs/server'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../scripts/chromium.mjs'
+import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { pageScript } from './support/page-script'
 
 const folder = mkdtempSync(join(tmpdir(), 'meldkit-tabs-'))
@@ -33,7 +32,7 @@ const says = (page: Page, text: string) =>
   expect.poll(() => page.locator('#status').textContent(), patience).toContain(text)
 
 test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () => {
-  const browser = await engine.launch({ executablePath: chromium, args: ['--no-sandbox', '--disable-gpu'] })
+  const browser = await engine.launch(launchOptions())
   let server = await serve(0, folder, script)
   try {
     const context = await browser.newContext()

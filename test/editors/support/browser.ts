@@ -1,15 +1,11 @@
 // Starts Chromium, and collects what goes wrong in its pages.
 
 import { type Browser, type BrowserContextOptions, chromium as engine, type Page } from 'playwright'
-// @ts-expect-error A script, which has no types.
-import { chromium } from '../../../scripts/chromium.mjs'
+import { launchOptions } from '../../../scripts/chromium.mjs'
 
 /** Its pages reach only this machine, whatever images a document names. */
 export const launch = (): Promise<Browser> =>
-  engine.launch({
-    executablePath: chromium,
-    args: ['--no-sandbox', '--disable-gpu', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
-  })
+  engine.launch(launchOptions('--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'))
 
 /** Opens a page with storage of its own. Its exceptions and logged errors are added to `errors`. */
 export async function newPage(browser: Browser, errors: string[], options: BrowserContextOptions = {}): Promise<Page> {
