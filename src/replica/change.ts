@@ -82,7 +82,7 @@ function settle<T extends AnyCrdt>(
   scope: ChangeScope,
   result: unknown,
 ): readonly [Replica<T>, Delta<T>] {
-  const { change } = scope
+  const change = flushed(scope)
   // A change that only removes takes a dot as well.
   if (change.delta !== type.bottom && change.last < change.from) scope.take()
   change.isOpen = false
@@ -116,6 +116,8 @@ interface OpenChange {
   readonly taken: CausalContext
   readonly takenRuns: number[]
   isOpen: boolean
+  /** Applies the edits that a type has deferred. */
+  flush: (() => void) | undefined
 }
 
 /** A scope keeps nothing that moves, so that a copy of it, with a part replaced, is a scope of the same change. */
@@ -144,6 +146,7 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
     taken: mapOfOne(runs !== undefined && countReplicas(replica.seen) === 1 ? replica.seen.ids : [id], takenRuns),
     takenRuns,
     isOpen: true,
+    flush: undefined,
   }
   return {
     writer: id,
@@ -155,18 +158,35 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
     emit: emitPart,
     owner: ownerOfState,
     needsDelta,
+    defer,
   }
 }
 
+/** Returns the change of a scope, with all deferred edits applied. */
+function flushed(scope: unknown): OpenChange {
+  const { change } = scope as ChangeScope
+  const { flush } = change
+  change.flush = undefined
+  flush?.()
+  return change
+}
+
+function defer(this: unknown, flush: () => void): boolean {
+  const { change, emit } = this as ChangeScope
+  if (emit !== emitPart || !change.isOpen) return false
+  if (change.flush !== flush) flushed(this).flush = flush
+  return true
+}
+
 function readState(this: unknown): unknown {
-  const { change } = this as ChangeScope
+  const change = flushed(this)
   // What is handed out to keep must not be changed in place any more.
   change.owner = {}
   return change.state
 }
 
 function peekState(this: unknown): unknown {
-  return (this as ChangeScope).change.state
+  return flushed(this).state
 }
 
 function needsDelta(this: unknown): boolean {
@@ -178,12 +198,12 @@ function ownerOfState(this: unknown): object | null {
 }
 
 function takeDots(this: unknown, count = 1): number {
-  const { change, writer } = this as ChangeScope
+  const change = flushed(this)
   if (!change.isOpen) throw closed()
   if (change.last + count > counterMax)
     throw new InvariantError(
       'counter-exhausted',
-      `Replica ${writer} has used all its 2^50 - 1 dots. Use a new incarnation.`,
+      `Replica ${(this as ChangeScope).writer} has used all its 2^50 - 1 dots. Use a new incarnation.`,
     )
   const first = change.last + 1
   change.last += count
@@ -191,7 +211,7 @@ function takeDots(this: unknown, count = 1): number {
 }
 
 function emitPart(this: unknown, part: unknown, next?: unknown): void {
-  const { change } = this as ChangeScope
+  const change = flushed(this)
   if (!change.isOpen) throw closed()
   const { type } = change
   change.state = next ?? type.join(change.state, part, change.seen, emptyContext(), change.owner)

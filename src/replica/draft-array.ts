@@ -5,7 +5,7 @@
  */
 
 import { indexOf, lazyArray } from '../core/collections/lazy-array'
-import type { ChangedRange } from '../types/contract'
+import type { Replacement } from '../types/sequences/myers'
 import {
   checkOpen,
   immerState,
@@ -232,9 +232,9 @@ function indexIn(key: string | symbol): number {
 const stretchMin = 16
 
 /** Returns the ranges between the untouched stretches of at least `least` items. */
-function rangesOf({ view, pieces, cells, length, viewLength }: ArrayPart, least: number): ChangedRange[] {
+function rangesOf({ view, pieces, cells, length, viewLength }: ArrayPart, least: number): Replacement[] {
   const touched = [...cells.keys()].filter(slot => cells.get(slot) !== view[slot]).sort((a, b) => a - b)
-  const ranges: ChangedRange[] = []
+  const ranges: Replacement[] = []
   let [at, from, next] = [0, 0, 0]
   const endRange = (slot: number, index: number): void => {
     if (slot > at || index > from) ranges.push({ at, removed: slot - at, from, to: index })
@@ -258,7 +258,7 @@ function rangesOf({ view, pieces, cells, length, viewLength }: ArrayPart, least:
 }
 
 /** Counts the assigned items that the ranges held before. */
-function countMoved({ view, cells, assigned, session }: ArrayPart, ranges: readonly ChangedRange[]): number {
+function countMoved({ view, cells, assigned, session }: ArrayPart, ranges: readonly Replacement[]): number {
   const old = new Set<unknown>()
   for (const { at, removed } of ranges) for (let i = at; i < at + removed; i++) old.add(view[i])
   return [...assigned].filter(slot => old.has(session.originOf(cells.get(slot)))).length

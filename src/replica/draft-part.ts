@@ -5,7 +5,7 @@
  */
 
 import type { Scalar } from '../core/collections/key'
-import type { ChangedRange } from '../types/contract'
+import type { Replacement } from '../types/sequences/myers'
 
 /** Immer knows its drafts by this property. */
 export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')
@@ -39,7 +39,7 @@ export interface Part<View = object> {
   /** The keys in which the next value of a map or set differs from the view. */
   changed?(): readonly Scalar[]
   /** The ranges outside of which the next value of an array has the items of the view. */
-  ranges?(): readonly ChangedRange[]
+  ranges?(): readonly Replacement[]
 }
 
 /** Where a part stands. */

@@ -216,20 +216,10 @@ export interface KeyOf {
   readonly path?: (string | number)[]
   /** Returns the keys or elements that differ between a view and its next value, if they are known without a full comparison. */
   readonly changed?: (now: object, next: object) => Iterable<Scalar> | undefined
-  /** Returns ascending ranges outside of which an array has the same items as its next value, if they are known. @internal */
-  readonly ranges?: (now: readonly unknown[], next: readonly unknown[]) => readonly ChangedRange[] | undefined
   /** Returns, for each item of `next`, the item of `now` that it equals or was copied from, if known. */
   readonly origins?: (now: readonly unknown[], next: readonly unknown[]) => readonly unknown[] | undefined
   /** Converts exported bytes in a plain value, such as `{ $bytes }`, to bytes. `now` is the value that it replaces. */
   readonly restoreBytes?: (next: unknown, now?: unknown) => unknown
-}
-
-/** `removed` items from `at` on are replaced by the items of the next array from `from` up to `to`. @internal */
-export interface ChangedRange {
-  readonly at: number
-  readonly removed: number
-  readonly from: number
-  readonly to: number
 }
 
 /** A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it. */
@@ -283,6 +273,8 @@ export interface Scope<State> {
   owner(): object | null
   /** True if `emit` uses its delta even when it receives `next`. False in a replica's first change, whose state is its delta. */
   needsDelta(): boolean
+  /** Has `flush` called before the next use of the change. Returns false if this scope must see each edit at once. @internal */
+  defer?(flush: () => void): boolean
 }
 
 /**
@@ -418,6 +410,7 @@ export function scopeAt<Parent, Child, At>(
     emit: emitPart,
     owner: ownerOfWhole,
     needsDelta: wholeNeedsDelta,
+    defer: deferInWhole,
   }
   return child
 }
@@ -454,6 +447,12 @@ function ownerOfWhole(this: unknown): object | null {
 function wholeNeedsDelta(this: unknown): boolean {
   const { scope, put } = this as AnyChildScope
   return put === undefined || scope.needsDelta()
+}
+
+/** A copy of a scope with another `emit` wants to see each edit. */
+function deferInWhole(this: unknown, flush: () => void): boolean {
+  const { scope, put, emit } = this as AnyChildScope
+  return emit === emitPart && put !== undefined && scope.defer?.(flush) === true
 }
 
 function emitPart(this: unknown, delta: unknown, next?: unknown): void {

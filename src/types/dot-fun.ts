@@ -278,7 +278,7 @@ export function overwrite<Value>(scope: Scope<DotFun<Value>>, value: Value | und
  */
 export function replacing<Value>(store: DotFun<Value>, fresh: DotEntry<Value>): DotFun<Value> {
   if (store.length === 0) return [fresh]
-  const [only] = store as readonly [DotEntry<Value>]
+  const only = store[0] as DotEntry<Value>
   if (store.length === 1 && isLive(only))
     return only.id > fresh.id ? [fresh, goneEntry(only)] : [goneEntry(only), fresh]
   const out: DotEntry<Value>[] = []

@@ -22,6 +22,7 @@ import {
 } from '../core/collections/champ'
 import { champFrom } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
+import { eachSorted } from '../core/collections/champ-sort'
 import type { Scalar } from '../core/collections/key'
 import {
   type AnyCausalCrdt,
@@ -66,6 +67,21 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
   child: Child,
   isKey: (key: Scalar) => boolean,
 ): DotMapParts<Key, State<Child>> {
+  return partsWith(child, isKey, (state, visit) => {
+    for (const [key, part] of sortedEntries(state)) visit(part, key)
+  })
+}
+
+/** The same for the built-in maps, whose keys are text. A page that has only sets does not load their faster sort. */
+export function textMapParts<Child extends AnyCausalCrdt>(child: Child): DotMapParts<string, State<Child>> {
+  return partsWith(child, isText, eachSorted)
+}
+
+function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
+  child: Child,
+  isKey: (key: Scalar) => boolean,
+  eachInOrder: typeof eachSorted,
+): DotMapParts<Key, State<Child>> {
   type S = State<Child>
   const none = child.bottom as S
   const bottom = emptyChamp<Key, S>()
@@ -84,7 +100,8 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
     join(a, b, seenByA, seenByB, owner, visit) {
       if (b.size === 1 && touchesOnlyNamed(seenByB) && seenByA.names !== true) {
         // A delta of one entry: one path of `a`, in place when a transient builder owns it.
-        const [key, theirs] = b.slots as [Key, S]
+        const key = b.slots[0] as Key
+        const theirs = b.slots[1] as S
         return champUpdate(
           a,
           key,
@@ -153,7 +170,7 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
       }
       writer.beginList(state.size)
       if (writer.anyOrder === true) champEach(state, one)
-      else for (const [key, part] of sortedEntries(state)) one(part, key)
+      else eachInOrder(state, one)
       writer.end()
     },
     read(reader) {

@@ -3,12 +3,13 @@
 import { once } from '../core/base/memo'
 import { hasSeen } from '../core/clock/causal-context'
 import type { Json } from '../core/codec/value'
-import { champEntries, champGet, champSingle } from '../core/collections/champ'
+import { champEntries, champGet } from '../core/collections/champ'
 import { mapView } from './champ-view'
-import type { Crdt, Scope } from './contract'
-import { type DotFun, dotEntry, dotFunType, emptyDotFun, isLive, latestEntry, liveEntries, replacing } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText, withSize } from './dot-map'
+import type { Crdt } from './contract'
+import { type DotFun, dotFunType, isLive, latestEntry, liveEntries } from './dot-fun'
+import { checkKey, type DotMap, textMapParts, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
+import { lwwWriter } from './lww-writes'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** The state of an `lwwMap`: for each key, the writes that no later write has seen. A delete writes undefined. */
@@ -67,7 +68,7 @@ const plainMap = /* @__PURE__ */ once(() => makeMap<Json>(undefined))
 function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   const rule = valueRule<T>(options?.schema)
   const cell = { ...cellType<T>(rule), schema: options?.schema }
-  const parts = dotMapParts<string, typeof cell>(cell, isText)
+  const parts = textMapParts(cell)
   const shows = (state: Cell<T>): boolean => cell.view(state) !== undefined
   const type: LwwMap<T> = {
     ...parts,
@@ -88,13 +89,14 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
         return now && cell.view(now)
       }
       const has = (key: string): boolean => get(key) !== undefined
+      const write = lwwWriter<T>(scope)
       return withSize(() => type.view(scope.read()).size, {
-        set: (key, value) => write(scope, checkKey(key), rule.store(value)),
+        set: (key, value) => write(checkKey(key), rule.store(value)),
         delete: key => {
-          if (has(key)) write(scope, key, undefined)
+          if (has(key)) write(key, undefined)
         },
         clear() {
-          for (const [key, now] of champEntries(scope.read())) if (shows(now)) write(scope, key, undefined)
+          for (const [key, now] of champEntries(scope.read())) if (shows(now)) write(key, undefined)
         },
         get,
         has,
@@ -105,11 +107,6 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
 }
 
 type Cell<T> = DotFun<T | undefined>
-
-function write<T>(scope: Scope<LwwMapState<T>>, key: string, value: T | undefined): void {
-  const now = champGet(scope.peek(), key) ?? emptyDotFun<T | undefined>()
-  scope.emit(champSingle(key, replacing(now, dotEntry(scope.writer, scope.take(), scope.stamp, value))))
-}
 
 /** What stands under a key: a register that a delete sets to undefined. */
 function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {

@@ -4,7 +4,7 @@ import type { Json } from '../core/codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
+import { checkKey, type DotMap, keyScope, textMapParts, withSize } from './dot-map'
 import { type MvRegister, mvRegister } from './mv-register'
 import type { SchemaOptions, StandardSchema } from './schema'
 
@@ -55,7 +55,7 @@ export function mvMap<T extends Json>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>
 export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
   const cell = registerOf<T>(options?.schema)
-  const parts = dotMapParts<string, MvRegister<T>>(cell, isText)
+  const parts = textMapParts(cell)
   const type: MvMap<T> = {
     ...parts,
     tag: 'mvMap',

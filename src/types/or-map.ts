@@ -14,7 +14,7 @@ import {
   type Value,
 } from './contract'
 import { dotEntry, emptyDotFun, replacing } from './dot-fun'
-import { checkKey, type DotMap, dotMapParts, isText, keyScope, withSize } from './dot-map'
+import { checkKey, type DotMap, keyScope, textMapParts, withSize } from './dot-map'
 import { type ProductState, productParts } from './product'
 import {
   deletionMarks,
@@ -78,7 +78,7 @@ export interface OrMap<Child extends AnyCausalCrdt>
 export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOptions): OrMap<Child> {
   checkType('orMap', child, true)
   const slot = slotType(child, conflictRule('orMap', child, options))
-  const parts = dotMapParts<string, typeof slot>(slot, isText)
+  const parts = textMapParts(slot)
   const view = mapView<string, Slot, Value<Child>>({
     shows: slot.alive,
     value: state => child.view(state[1]) as Value<Child>,

@@ -315,97 +315,56 @@ function updateNode(
 ): AnyChamp {
   const hash = level % 7 === 0 ? hashKey(key, level / 7) : hashAbove
   const bit = bitAt(hash, level)
-  if (node.nodeMap & bit) return updateChild(node, bit, level, hash, key, change, owner)
+  const { dataMap, nodeMap, slots, size } = node
   const at = dataIndex(node, bit)
-  if (!(node.dataMap & bit)) {
-    const next = change(undefined)
-    return next === undefined
-      ? node
-      : replace(node, node.dataMap | bit, node.nodeMap, at, 0, [key, next], node.size + 1, owner)
+  if (nodeMap & bit) {
+    const childAt = nodeIndex(node, bit)
+    const child = slots[childAt] as AnyChamp
+    const others = size - child.size
+    const next = updateNode(child, level + 1, hash, key, change, owner)
+    if (next === child && others + next.size === size) return node
+    if (next.size > 1) return withSlot(node, childAt, next, others + next.size, owner)
+    // Canonical form: a sub-node with a single entry is inlined.
+    const inlined = slots.toSpliced(childAt, 1).toSpliced(at, 0, ...next.slots)
+    return remade(node, dataMap | bit, nodeMap ^ bit, inlined, size - 1, owner)
   }
-  const found = node.slots[at] as Scalar
-  const value = node.slots[at + 1]
-  if (found === key) {
-    const next = change(value)
-    if (next === value) return node
-    if (next === undefined)
-      return node.size === 1
-        ? emptyChamp()
-        : replace(node, node.dataMap & ~bit, node.nodeMap, at, 2, [], node.size - 1, owner)
-    return replace(node, node.dataMap, node.nodeMap, at + 1, 1, [next], node.size, owner)
-  }
-  const next = change(undefined)
-  if (next === undefined) return node
+  const isThere = (dataMap & bit) !== 0 && slots[at] === key
+  const value = isThere ? slots[at + 1] : undefined
+  const next = change(value)
+  if (next === value) return node
+  if (next === undefined)
+    return size === 1 ? empty : remade(node, dataMap ^ bit, nodeMap, slots.toSpliced(at, 2), size - 1, owner)
+  if (isThere) return withSlot(node, at + 1, next, size, owner)
+  if (!(dataMap & bit)) return remade(node, dataMap | bit, nodeMap, slots.toSpliced(at, 0, key, next), size + 1, owner)
   // Two keys in one slot: both move one level down, behind the entries that stay.
-  const child = pairNode(found, value, key, next, level + 1, owner)
-  const kept = replace(node, node.dataMap & ~bit, node.nodeMap, at, 2, [], node.size - 1, owner)
-  return replace(
-    kept,
-    kept.dataMap,
-    kept.nodeMap | bit,
-    nodeIndex(kept, bit),
-    0,
-    [child],
-    node === kept ? node.size + 2 : node.size + 1,
-    owner,
-  )
+  const moved = slots.toSpliced(at, 1)
+  const to = nodeIndex(node, bit) - 2
+  for (let i = at; i < to; i++) moved[i] = moved[i + 1]
+  moved[to] = pairNode(slots[at] as Scalar, slots[at + 1], key, next, level + 1, owner)
+  return remade(node, dataMap ^ bit, nodeMap | bit, moved, size + 1, owner)
 }
 
-function updateChild(
-  node: AnyChamp,
-  bit: number,
-  level: number,
-  hash: number,
-  key: Scalar,
-  change: (value: unknown) => unknown,
-  owner: object | null,
-): AnyChamp {
-  const at = nodeIndex(node, bit)
-  const child = node.slots[at] as AnyChamp
-  const sizeBefore = child.size
-  const next = updateNode(child, level + 1, hash, key, change, owner)
-  const size = node.size + next.size - sizeBefore
-  if (next.size > 1) {
-    if (next !== child) return replace(node, node.dataMap, node.nodeMap, at, 1, [next], size, owner)
-    // An owned child was changed in place or not at all; then its parent, made by the same builder, is owned as well.
-    if (size !== node.size) (node as { size: number }).size = size
-    return node
-  }
-  // Canonical form: a sub-node with a single entry is inlined.
-  const without = replace(node, node.dataMap, node.nodeMap & ~bit, at, 1, [], size, owner)
-  return replace(without, without.dataMap | bit, without.nodeMap, dataIndex(without, bit), 0, next.slots, size, owner)
+/** The node with another value in one slot. */
+function withSlot(node: AnyChamp, at: number, value: unknown, size: number, owner: object | null): AnyChamp {
+  const slots = owner !== null && node.owner === owner ? (node.slots as unknown[]) : node.slots.slice()
+  slots[at] = value
+  return remade(node, node.dataMap, node.nodeMap, slots, size, owner)
 }
 
-/** The node with `drop` slots at `at` replaced by `put`; in place when the builder owns it. */
-function replace(
+/** A node in place of another: the same object if the builder owns it. Its array has no spare room, as one that grew would. */
+function remade(
   node: AnyChamp,
   dataMap: number,
   nodeMap: number,
-  at: number,
-  drop: number,
-  put: readonly unknown[],
+  slots: readonly unknown[],
   size: number,
   owner: object | null,
 ): AnyChamp {
-  const isOwned = owner !== null && node.owner === owner
-  // An array in place of a longer or shorter one is made of its length: one that grew keeps room for more.
-  const slots =
-    drop !== put.length ? resized(node.slots, at, drop, put.length) : isOwned ? node.slots : node.slots.slice()
-  for (let i = 0; i < put.length; i++) (slots as unknown[])[at + i] = put[i]
-  if (!isOwned) return champNode(dataMap, nodeMap, slots, size, owner)
+  if (owner === null || node.owner !== owner) return champNode(dataMap, nodeMap, slots, size, owner)
   const editable = node as unknown as Editable
   editable.dataMap = dataMap
   editable.nodeMap = nodeMap
   editable.slots = slots
   editable.size = size
   return node
-}
-
-/** A copy with room for `put` slots in place of `drop`; by hand and of its final length, which is quicker than splice. */
-function resized(old: readonly unknown[], at: number, drop: number, put: number): unknown[] {
-  const moved = put - drop
-  const slots = blankSlots(old.length + moved)
-  for (let i = 0; i < at; i++) slots[i] = old[i]
-  for (let i = at + drop; i < old.length; i++) slots[i + moved] = old[i]
-  return slots
 }

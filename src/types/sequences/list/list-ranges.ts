@@ -3,9 +3,16 @@
  */
 
 import { valuesEqual } from '../../../core/codec/value'
-import type { AnyCrdt, ChangedRange, KeyOf } from '../../contract'
+import type { AnyCrdt, KeyOf } from '../../contract'
+import type { Replacement } from '../myers'
 import { originsOf } from './list-origins'
 import type { Items } from './list-view'
+
+/** What a draft adds to `keyOf`. */
+export interface RangeHint {
+  /** Returns ascending ranges outside of which an array has the same items as its next value, if they are known. */
+  readonly ranges?: (now: Items, next: Items) => readonly Replacement[] | undefined
+}
 
 /** The items `old` of the list, from the index `at` on, are to become `wanted`, which start at `from` in the next array. */
 export interface Range {
@@ -20,7 +27,7 @@ type IsEqual = (old: unknown, wanted: unknown) => boolean
 /** Returns the ranges in ascending order. What is between them stays. */
 export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isEqual: IsEqual = valuesEqual): readonly Range[] {
   if (next === now) return []
-  const known = keyOf.ranges?.(now, next)
+  const known = (keyOf as RangeHint).ranges?.(now, next)
   const ranges =
     known === undefined || isShiftedOntoItself(now, next, known, isEqual)
       ? [{ at: 0, removed: now.length, from: 0, to: next.length }]
@@ -34,7 +41,7 @@ export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isEqual: IsEqual
 }
 
 /** Whether items have shifted and yet the arrays are equal, as after `shift` and `push` among zeros. Then nothing may be written. */
-function isShiftedOntoItself(now: Items, next: Items, ranges: readonly ChangedRange[], isEqual: IsEqual): boolean {
+function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replacement[], isEqual: IsEqual): boolean {
   const isEqualIn = (from: number, to: number): boolean => {
     for (let i = from; i < to; i++) if (!isEqual(now[i], next[i])) return false
     return true
@@ -43,7 +50,7 @@ function isShiftedOntoItself(now: Items, next: Items, ranges: readonly ChangedRa
     now.length === next.length &&
     ranges.some(({ at, from }) => at !== from) &&
     ranges.every(({ from, to }) => isEqualIn(from, to)) &&
-    isEqualIn((ranges[0] as ChangedRange).to, (ranges.at(-1) as ChangedRange).from)
+    isEqualIn((ranges[0] as Replacement).to, (ranges.at(-1) as Replacement).from)
   )
 }
 
