@@ -12,7 +12,8 @@ import { byteWriter } from '../core/codec/byte-writer'
 import { checkInput } from '../core/codec/envelope'
 import type { Limits } from '../core/codec/format'
 import type { AnyCrdt, State } from '../types/contract'
-import { type ReadsEdits, readEdit } from '../types/sequences/text/edit-bytes'
+import { type EditCodec, readEdit, writeEditBytes } from '../types/sequences/text/edit-bytes'
+import type { EditDelta } from '../types/sequences/text/edit-delta'
 import { fingerprintOf } from '../types/shape'
 import type { Mark } from './chain'
 import { usable } from './copies'
@@ -76,6 +77,32 @@ export function encodeNext<T extends AnyCrdt>(
   stream: DeltaStream,
   delta: Delta<T>,
 ): readonly [bytes: Uint8Array, next: DeltaStream] {
+  const own = usable(type, delta)
+  const next = nextOf(type, stream, own)
+  const bytes = next && editBytes(type, stream, next, own.state)
+  return bytes ? [bytes, after(stream, stream.ids, delta, stream.buffer)] : encodeAny(type, stream, own, next)
+}
+
+/** The lane for one edit of a text, by one of the first 127 writers of the stream. */
+function editBytes(
+  type: AnyCrdt,
+  { ids }: DeltaStream,
+  { id, before, mark }: NextChange,
+  state: EditDelta,
+): Uint8Array | undefined {
+  if ((type.write as EditCodec).editDelta === undefined || state.writer !== id || state.deletions === undefined)
+    return undefined
+  let place = 0
+  while (place < 0x7f && ids[place] !== id) place++
+  return place < 0x7f ? writeEditBytes(place + 1, before, mark, state) : undefined
+}
+
+function encodeAny(
+  type: AnyCrdt,
+  stream: DeltaStream,
+  delta: Delta<AnyCrdt>,
+  next: NextChange | undefined,
+): readonly [Uint8Array, DeltaStream] {
   // Packing a paste thoroughly would take longer than hundreds of keystrokes. A whole state is worth it.
   const writer = byteWriter(stream.ids, stream.buffer, 0, delta.names)
   if (!stream.isOpen) {
@@ -83,14 +110,12 @@ export function encodeNext<T extends AnyCrdt>(
     writer.uint(streamVersion)
     writer.uint(fingerprintOf(type))
   }
-  const own = usable(type, delta)
-  const next = nextOf(type, stream, own)
   if (next === undefined) {
     writer.uint(0)
-    writeDelta(type, writer, own)
+    writeDelta(type, writer, delta)
   } else {
     writer.id(next.id)
-    writeNextChange(type, writer, next, own.state)
+    writeNextChange(type, writer, next, delta.state)
   }
   refuseCarried(writer)
   return [writer.copy(), after(stream, writer.ids(), delta, writer.buffer())]
@@ -155,11 +180,11 @@ function nextEdit<T extends AnyCrdt>(
   bytes: Uint8Array,
   limits: Limits,
 ): Delta<T> | undefined {
-  const { editDelta } = type.read as ReadsEdits
+  const { editDelta } = type.read as EditCodec
   const place = bytes[0] as number
   const id = editDelta && stream.isOpen && place > 0 && place < 0x80 ? stream.ids[place - 1] : undefined
   const before = id && getOf(stream.marks, id)
-  const edit = before && editDelta && readEdit(editDelta, bytes, 1, stream.ids, id, before)
+  const edit = before && editDelta && readEdit(editDelta, bytes, stream.ids, id, before)
   if (!edit || edit.stamp > (limits.stampMax ?? edit.stamp)) return undefined
   return changeAfter(type, id, before, edit.counter, edit.stamp, edit.state as State<T>)
 }

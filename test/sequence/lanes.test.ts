@@ -162,7 +162,7 @@ describe('the lanes of a text', () => {
     expect(history(Mutant, 1).observed).not.toEqual(history(Plain, 1).observed)
   })
 
-  test('read damaged messages of a stream as the general reader does', () => {
+  test('write the messages of a stream, and read damaged ones, as the general code does', () => {
     let made = 0
     const counted: typeof editDelta = (...parts) => {
       made++
@@ -183,6 +183,7 @@ describe('the lanes of a text', () => {
       let [out, into] = [deltaStream(), deltaStream()]
       for (const delta of history(Fast, seed).sent) {
         const [bytes, next] = encodeNext(Fast, out, delta)
+        expect(bytes.join()).toBe(encodeNext(Plain, out, delta)[0].join())
         for (let i = 0; i < 12; i++, tried++) {
           const damaged = [...bytes]
           for (let faults = i === 0 ? 0 : 1 + roll(2); faults > 0; faults--) {

@@ -46,8 +46,9 @@ export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
 
 /** The packed form, or undefined if it is no shorter than the bytes. */
 function fold(bytes: Uint8Array, isQuick: boolean): Uint8Array | undefined {
-  const steps = isQuick ? skim(bytes) : cheapest(bytes)
-  return write(bytes, steps, codesOf(countsOf(bytes, steps)))
+  const counts = new Int32Array(allSymbols)
+  const symbols = symbolsOf(bytes, isQuick ? skim(bytes) : cheapest(bytes), counts)
+  return write(bytes.length, symbols, codesOf(counts))
 }
 
 /** The steps that take the fewest bits, as far as `depths` go. */
@@ -56,17 +57,8 @@ function cheapest(bytes: Uint8Array): Int32Array {
   // A guess: the bytes as they are, a match for each few of them, and all distances alike.
   const counts = new Int32Array(allSymbols).fill((bytes.length >> 6) + 1, literals)
   for (const byte of bytes) (counts[byte] as number)++
-  const guess = parse(bytes, before, codesOf(counts), depths[0])
-  return parse(bytes, before, codesOf(countsOf(bytes, guess)), depths[1])
-}
-
-/** How often each symbol occurs. */
-function countsOf(bytes: Uint8Array, steps: Int32Array): Int32Array {
-  const counts = new Int32Array(allSymbols)
-  walk(bytes, steps, symbol => {
-    ;(counts[symbol] as number)++
-  })
-  return counts
+  symbolsOf(bytes, parse(bytes, before, codesOf(counts), depths[0]), counts.fill(0))
+  return parse(bytes, before, codesOf(counts), depths[1])
 }
 
 /** The lengths of both codes. */
@@ -77,32 +69,29 @@ function codesOf(counts: Int32Array): Uint8Array {
   return codes
 }
 
-/** Visits all symbols, each with its extra bits. */
-function walk(
-  bytes: Uint8Array,
-  steps: Int32Array,
-  visit: (symbol: number, extra: number, bits: number) => void,
-): void {
-  const number = (base: number, n: number, split: number): void => {
-    const symbol = symbolOf(n, split)
-    const bits = extraBits(symbol, split)
-    visit(base + symbol, n & ((1 << bits) - 1), bits)
-  }
+/** Returns the symbols of a parse, each in 9 bits below its extra bits, and counts how often each occurs. */
+function symbolsOf(bytes: Uint8Array, steps: Int32Array, counts: Int32Array): Int32Array {
+  const symbols = new Int32Array(bytes.length)
+  let count = 0
   for (let at = 0; at < bytes.length; ) {
     const step = steps[at] as number
     const length = step & 511
-    if (length === 1) visit(bytes[at] as number, 0, 0)
-    else {
-      number(literals, length - matchMin, lengthSplit)
-      number(mainSymbols, (step >>> 9) - 1, distanceSplit)
-    }
+    if (length > 1) symbols[count++] = numberSymbol(literals, length - matchMin, lengthSplit)
+    symbols[count++] = length > 1 ? numberSymbol(mainSymbols, (step >>> 9) - 1, distanceSplit) : (bytes[at] as number)
     at += length
   }
+  for (let i = 0; i < count; i++) (counts[(symbols[i] as number) & 511] as number)++
+  return symbols.subarray(0, count)
 }
 
-function write(bytes: Uint8Array, steps: Int32Array, codes: Uint8Array): Uint8Array | undefined {
+function numberSymbol(base: number, n: number, split: number): number {
+  const symbol = symbolOf(n, split)
+  return base + symbol + ((n & ((1 << extraBits(symbol, split)) - 1)) << 9)
+}
+
+function write(size: number, symbols: Int32Array, codes: Uint8Array): Uint8Array | undefined {
   // What is written beyond the end is lost, and not wanted.
-  const out = new Uint8Array(bytes.length)
+  const out = new Uint8Array(size)
   let length = 0
   let held = 0
   let bits = 0
@@ -113,8 +102,8 @@ function write(bytes: Uint8Array, steps: Int32Array, codes: Uint8Array): Uint8Ar
       out[length++] = bits >> held
     }
   }
-  put((packed + bytes.length) >> 16, 16)
-  put(bytes.length & 0xffff, 16)
+  put((packed + size) >> 16, 16)
+  put(size & 0xffff, 16)
   for (let at = 0; at < allSymbols; ) {
     const length = codes[at] as number
     put(length, 4)
@@ -124,11 +113,17 @@ function write(bytes: Uint8Array, steps: Int32Array, codes: Uint8Array): Uint8Ar
     else put(repeat + at - start - repeatMin, 8)
   }
   const places = placesOf(codes)
-  walk(bytes, steps, (symbol, extra, count) => {
+  for (let i = 0; i < symbols.length; i++) {
+    const symbol = (symbols[i] as number) & 511
     const length = codes[symbol] as number
     put((places[symbol] as number) >> (codeBits - length), length)
-    put(extra, count)
-  })
+    if (symbol < literals) continue
+    const isLength = symbol < mainSymbols
+    put(
+      (symbols[i] as number) >> 9,
+      extraBits(symbol - (isLength ? literals : mainSymbols), isLength ? lengthSplit : distanceSplit),
+    )
+  }
   put(0, -held & 7)
   return length < out.length ? out.slice(0, length) : undefined
 }
@@ -142,22 +137,33 @@ function write(bytes: Uint8Array, steps: Int32Array, codes: Uint8Array): Uint8Ar
 
 /** The lengths of a complete code of at most 10 bits, 0 for a symbol without code. Symbols 0 and 1 always have one. */
 export function codeLengths(counts: Int32Array, floor = 1): Uint8Array {
-  const lengths = new Uint8Array(counts.length)
-  const groups: (readonly [weight: number, symbols: readonly number[]])[] = []
-  const add = (weight: number, symbols: readonly number[]): void => {
+  const size = counts.length
+  // A node of the code's tree is its symbol, or a number from `size` on. Those without a parent wait, the lightest last.
+  const weights = new Int32Array(2 * size)
+  const parents = new Int32Array(2 * size)
+  const waiting = new Int32Array(size)
+  let count = 0
+  let node = 0
+  for (; node < size || count > 1; node++) {
+    if (node >= size) {
+      const a = waiting[--count] as number
+      const b = waiting[--count] as number
+      weights[node] = (weights[a] as number) + (weights[b] as number)
+      parents[a] = parents[b] = node
+    } else if (counts[node] || node < 2) weights[node] = Math.max(counts[node] as number, floor)
+    else continue
     // Before all that are as heavy, so that it is taken after them: then the longest code is short.
-    const at = groups.findIndex(group => group[0] <= weight)
-    groups.splice(at < 0 ? groups.length : at, 0, [weight, symbols])
+    let at = count++
+    for (; at > 0 && (weights[waiting[at - 1] as number] as number) <= (weights[node] as number); at--)
+      waiting[at] = waiting[at - 1] as number
+    waiting[at] = node
   }
-  counts.forEach((count, symbol) => {
-    if (count > 0 || symbol < 2) add(Math.max(count, floor), [symbol])
-  })
-  while (groups.length > 1) {
-    const [[a, some], [b, others]] = groups.splice(-2) as [(typeof groups)[0], (typeof groups)[0]]
-    add(a + b, some.concat(others))
-    for (const symbol of some.concat(others)) (lengths[symbol] as number)++
+  const lengths = new Uint8Array(node)
+  while (node-- > 0) {
+    if (parents[node]) lengths[node] = (lengths[parents[node] as number] as number) + 1
+    if ((lengths[node] as number) > codeBits) return codeLengths(counts, 2 * floor)
   }
-  return lengths.some(length => length > codeBits) ? codeLengths(counts, 2 * floor) : lengths
+  return lengths.slice(0, size)
 }
 
 export const packer: Packer = { pack, unpack }

@@ -56,7 +56,7 @@ export function replaceItems<Item>(list: Sorted<Item>, select: Selector<Item>, i
 /** Returns the list with an item appended, or undefined if its last leaf is full. Much quicker than `replaceItems`. */
 export function pushItem<Item>(list: Sorted<Item>, item: Item): Sorted<Item> | undefined {
   const { length } = list
-  if (!isInner(list)) return length < slotsMax ? list.concat([item]) : undefined
+  if (!isInner(list)) return length < slotsMax ? list.toSpliced(length, 0, item) : undefined
   const kid = pushItem(list[length - 1] as Sorted<Item>, item)
   return kid && list.with(length - 1, kid)
 }

@@ -1,21 +1,21 @@
 /**
- * Reads the delta of one edit straight from the bytes of a stream.
+ * Writes and reads the delta of one edit straight to and from the bytes of a stream. `write.ts` describes the format.
  *
- * The general reader makes about 80 calls for a keystroke, and a short session ends before the engine has compiled them. This one
- * accepts only a subset of what that one accepts, with the same result. For anything else it returns undefined, so all errors come
- * from the general reader. `write.ts` describes the format.
+ * The general reader makes about 80 calls for a keystroke, and a short session ends before the engine has compiled them. These
+ * functions handle only the usual edits, with the same result. For anything else they return undefined, so all errors come from the
+ * general code.
  */
 import { counterMax } from '../../../core/clock/dot'
 import { stampMax } from '../../../core/clock/hlc'
 import type { ReplicaId } from '../../../core/clock/replica-id'
-import { packMin, unzigzag } from '../../../core/codec/byte-format'
+import { packMin, unzigzag, zigzag } from '../../../core/codec/byte-format'
 import { type Deletion, deletionOf, grow } from '../delete-log'
 import { left, right, runLengthMax } from '../run'
 import { makePiece, type Piece } from '../state'
 import type { EditDelta, editDelta } from './edit-delta'
 
-/** The `read` of a type that is encoded as a text has this property. A type that replaces `read` loses it. */
-export interface ReadsEdits {
+/** The `read` and the `write` of a text have this property. A custom type that replaces one of them loses its lane. */
+export interface EditCodec {
   readonly editDelta?: typeof editDelta
 }
 
@@ -30,17 +30,82 @@ export interface ReadEdit {
 const [withDeletions, withPiece] = [4, 8]
 const [leftOfParent, rightOfParent] = [2, 3]
 
-/** Reads a message from offset `start` on, as `readNextChange` would. It is too short to have a packed part. */
+/** The last dot and the stamp of a change. */
+type End = Omit<ReadEdit, 'state'>
+
+/** Writes a message as `encodeNext` would, if the edit concerns only the writer's own characters and inserts little ASCII. */
+export function writeEditBytes(
+  place: number,
+  before: End,
+  end: End,
+  { writer, deletions, piece }: EditDelta,
+): Uint8Array | undefined {
+  const count = deletions.length
+  const flags = (count > 0 ? withDeletions : 0) + (piece === undefined ? 0 : withPiece)
+  const numbers = [place, end.counter - before.counter, end.stamp - before.stamp, flags]
+  if (count > 0) numbers.push(1, place, 0, 6 * count)
+  const start = numbers.length
+  for (let i = 0; i < 3 * count; i++) numbers.push(0)
+  let next = 1
+  let previous = count > 0 ? (deletions[0] as Deletion).counter : 0
+  for (let i = 0; i < count; i++) {
+    const { counter, dots, id, from, length } = deletions[i] as Deletion
+    if (id !== writer || dots > 1) return undefined
+    numbers[start + i] = counter - next
+    numbers[start + count + i] = 3 * (length - 1)
+    numbers[start + 2 * count + i] = zigzag(from - previous)
+    next = counter + 1
+    previous = from
+  }
+  const content = piece?.content ?? ''
+  if (piece !== undefined) {
+    const { counter, parentCounter, side, length } = piece
+    if (piece.parentId !== writer || length >= packMin) return undefined
+    numbers.push(1, 4 * zigzag(counter - before.counter))
+    if (side === right && parentCounter === counter - 1) numbers.push(0, length, 2 * length)
+    else
+      numbers.push(
+        side === right ? rightOfParent : leftOfParent,
+        place,
+        zigzag(counter - parentCounter),
+        length,
+        2 * length,
+      )
+  }
+  return bytesOf(numbers, content)
+}
+
+/** Returns undefined if the text is not ASCII, or the numbers are so long that some might have to be packed. */
+function bytesOf(numbers: readonly number[], text: string): Uint8Array | undefined {
+  let size = numbers.length
+  for (let i = 0; i < numbers.length; i++)
+    for (let rest = numbers[i] as number; rest > 0x7f; rest = Math.floor(rest / 128)) size++
+  if (size >= packMin) return undefined
+  const bytes = new Uint8Array(size + text.length)
+  let at = 0
+  for (let i = 0; i < numbers.length; i++) {
+    let rest = numbers[i] as number
+    for (; rest > 0x7f; rest = Math.floor(rest / 128)) bytes[at++] = rest | 0x80
+    bytes[at++] = rest
+  }
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i)
+    if (unit > 0x7f) return undefined
+    bytes[at++] = unit
+  }
+  return bytes
+}
+
+/** Reads a message after its first byte, as `readNextChange` would. */
 export function readEdit(
   make: typeof editDelta,
   bytes: Uint8Array,
-  start: number,
   ids: readonly ReplicaId[],
   writer: ReplicaId,
-  before: { readonly counter: number; readonly stamp: number },
+  before: End,
 ): ReadEdit | undefined {
-  const numbers = bytes.length < packMin ? varintsOf(bytes, start) : undefined
-  if (numbers === undefined || numbers.length < 8) return undefined
+  const numbers = varintsOf(bytes)
+  if (numbers.length < 8) return undefined
   let at = 0
   const last = before.counter + (numbers[at++] as number)
   const stamp = before.stamp + (numbers[at++] as number)
@@ -72,31 +137,29 @@ export function readEdit(
     if (!isChain && how !== leftOfParent && (how !== rightOfParent || (isOwn && parent === next - 1))) return undefined
     if (parentId === undefined || !(parent >= 1 && parent <= counterMax) || (isOwn && parent >= next)) return undefined
     const length = numbers[at++] as number
-    if (length < 1 || numbers[at++] !== 2 * length || at + length !== numbers.length) return undefined
-    // An ASCII character is a varint of one byte.
-    let content = ''
-    for (; at < numbers.length; at++) {
-      if ((numbers[at] as number) >= 0x80) return undefined
-      content += String.fromCharCode(numbers[at] as number)
-    }
+    const size = (numbers[at++] as number) / 2
+    // A long text that packing did not shorten follows its size and a zero.
+    if (size >= packMin && (numbers[at++] !== size + 1 || numbers[at++] !== 0)) return undefined
+    const content = at <= numbers.length ? textFrom(bytes, offsetOf(bytes, at), size) : undefined
+    if (!content || content.length !== length) return undefined
     piece = makePiece(writer, next, length, parentId, parent, how === leftOfParent ? left : right, content)
     next += length
-  }
-  if (at !== numbers.length || next !== last + 1) return undefined
+  } else if (offsetOf(bytes, at) !== bytes.length) return undefined
+  if (next !== last + 1) return undefined
   return { counter: last, stamp, state: make(writer, deletions, piece) }
 }
 
 const noDeletions: readonly Deletion[] = []
 
-/** Returns undefined if a varint is cut off, is not in its shortest form, or has more than 49 bits. */
-function varintsOf(bytes: Uint8Array, start: number): number[] | undefined {
+/** Reads varints up to the first that is not in its shortest form or has more than 49 bits. It stops before any could be packed. */
+function varintsOf(bytes: Uint8Array): number[] {
   const numbers: number[] = []
   let n = 0
   let scale = 1
-  for (let at = start; at < bytes.length; at++) {
+  for (let at = 1; at < bytes.length && at < packMin; at++) {
     const byte = bytes[at] as number
     n += (byte & 0x7f) * scale
-    if (scale > 1 && (byte === 0 || scale > 0x40000000000)) return undefined
+    if (scale > 1 && (byte === 0 || scale > 0x40000000000)) break
     if (byte >= 0x80) scale *= 128
     else {
       numbers.push(n)
@@ -104,7 +167,29 @@ function varintsOf(bytes: Uint8Array, start: number): number[] | undefined {
       scale = 1
     }
   }
-  return scale === 1 ? numbers : undefined
+  return numbers
+}
+
+/** Returns the offset after so many of those varints. */
+function offsetOf(bytes: Uint8Array, count: number): number {
+  let at = 1
+  for (let left = count; left > 0; at++) if ((bytes[at] as number) < 0x80) left--
+  return at
+}
+
+const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** Reads text that ends the message. */
+function textFrom(bytes: Uint8Array, start: number, size: number): string | undefined {
+  if (start + size !== bytes.length) return undefined
+  let ascii = ''
+  for (let at = start; size <= 12 && at < bytes.length && (bytes[at] as number) < 0x80; at++)
+    ascii += String.fromCharCode(bytes[at] as number)
+  try {
+    return ascii.length === size ? ascii : utf8.decode(bytes.subarray(start))
+  } catch {
+    return undefined
+  }
 }
 
 /** Reads the columns of ranges that each take one dot, from `counter` on. */

@@ -5,7 +5,7 @@
 import { InvariantError, show } from '../../../core/base/error'
 import { once } from '../../../core/base/memo'
 import { withPrototype } from '../../../core/base/prototype'
-import type { Reader } from '../../../core/codec/format'
+import type { Reader, Writer } from '../../../core/codec/format'
 import type { Crdt, Scope } from '../../contract'
 import { refuse } from '../../plain'
 import { textContent } from '../content'
@@ -78,12 +78,13 @@ export function text(): Text {
 /** All texts are of one type, so that schemas can be compared by their types. */
 const plainText = /* @__PURE__ */ once((): Text => {
   const parts = sequenceParts(textContent)
+  const write = (writer: Writer, state: TextState): void =>
+    isEdit(state) ? writeEdit(writer, state) : parts.write(writer, writer.isCopy ? withoutCopiedTail(state) : state)
   return {
     ...parts,
     join: joinTexts,
     alive: state => lengthOf(state) > 0,
-    write: (writer, state) =>
-      isEdit(state) ? writeEdit(writer, state) : parts.write(writer, writer.isCopy ? withoutCopiedTail(state) : state),
+    write: Object.assign(write, { editDelta }),
     read: Object.assign((reader: Reader) => asEdit(parts.read(reader)), { editDelta }),
     tag: 'text',
     version: 1,
