@@ -27,8 +27,11 @@ export interface ReadEdit {
   readonly state: EditDelta
 }
 
-const [withDeletions, withPiece] = [4, 8]
-const [leftOfParent, rightOfParent] = [2, 3]
+// Values of `parts` and `hangs` in `write.ts`, which a program without texts must not load.
+const withDeletions = 4
+const withPiece = 8
+const leftOfParent = 2
+const rightOfParent = 3
 
 /** The last dot and the stamp of a change. */
 type End = Omit<ReadEdit, 'state'>

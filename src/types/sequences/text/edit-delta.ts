@@ -27,24 +27,28 @@ export interface EditDelta extends State {
 
 const EditRecord = /* @__PURE__ */ withPrototype(
   class {
+    #built: State | undefined
+
     constructor(
       readonly writer: ReplicaId,
       readonly deletions: readonly Deletion[],
       readonly piece: Piece<string> | undefined,
     ) {}
 
-    build(): State {
-      const { writer, deletions, piece } = this
-      const deleted = deleteDelta<string>(writer, deletions)
-      if (piece === undefined) return deleted
-      const inserted = insertDelta(piece)
-      return deletions.length === 0
-        ? inserted
-        : makeState(deleted.root, deleted.writerLogs, inserted.pending, deleted.floor)
+    built(): State {
+      this.#built ??= ordinaryDelta(this as unknown as EditDelta)
+      return this.#built
     }
   },
   lazyParts,
 )
+
+function ordinaryDelta({ writer, deletions, piece }: EditDelta): State {
+  if (piece === undefined) return deleteDelta(writer, deletions)
+  const inserted = insertDelta(piece)
+  if (deletions.length === 0) return inserted
+  return makeState(inserted.root, deleteDelta(writer, deletions).writerLogs, inserted.pending, inserted.floor)
+}
 
 /** Makes the delta of an edit. */
 export function editDelta(writer: ReplicaId, deletions: readonly Deletion[], piece?: Piece<string>): EditDelta {

@@ -1,7 +1,7 @@
 /**
  * States that are built when a part of them is first read: the delta of one edit, and a text with a tail.
  *
- * The result is cached outside the state, so a version can be frozen, and its copies hold only its own fields.
+ * Each caches the result in a private field, which stays writable in a frozen version and is left out of its copies.
  */
 import { emptyState, type SequenceState } from '../state'
 
@@ -10,28 +10,25 @@ type State = SequenceState<string>
 /** A lazy state. Building it changes neither the floor nor the revivals of `base`. */
 export interface LazyState extends State {
   readonly base?: State
-  build(): State
+  /** Returns the ordinary state that this one stands for. */
+  built(): State
 }
 
-/** The lazy states that have been built. */
-export const built: WeakMap<State, State> = /* @__PURE__ */ new WeakMap()
-
-/** Returns the ordinary state that a lazy one stands for. */
-export function builtState(lazy: LazyState): State {
-  if (!built.has(lazy)) built.set(lazy, lazy.build())
-  return built.get(lazy) as State
+/** Returns the ordinary state that a state stands for, or the state itself. */
+export function builtState(state: State): State {
+  return (state as Partial<LazyState>).built?.() ?? state
 }
 
 /** The prototype that gives a lazy state its parts. */
 export const lazyParts: State & ThisType<LazyState> = {
   get root() {
-    return builtState(this).root
+    return this.built().root
   },
   get writerLogs() {
-    return builtState(this).writerLogs
+    return this.built().writerLogs
   },
   get pending() {
-    return builtState(this).pending
+    return this.built().pending
   },
   get floor() {
     return (this.base ?? emptyState()).floor

@@ -15,7 +15,7 @@ import { makeSpan, type Span } from '../span'
 import { seekIndex, spanAt } from '../span-tree'
 import { insertDelta, makePiece, type SequenceState } from '../state'
 import { type EditDelta, editDelta } from './edit-delta'
-import { built, builtState, type LazyState, lazyParts } from './lazy-state'
+import { type LazyState, lazyParts } from './lazy-state'
 import { isSurrogate } from './unicode'
 
 type State = SequenceState<string>
@@ -34,10 +34,14 @@ export interface Tail extends LazyState {
   readonly deleted: Deletion | undefined
   /** The visible span of `base` that holds the deleted characters. */
   readonly span: Span<string> | undefined
+  /** Returns the ordinary state if it has been built. */
+  folded(): State | undefined
 }
 
 const TailRecord = /* @__PURE__ */ withPrototype(
   class {
+    #folded: State | undefined
+
     constructor(
       readonly base: State,
       readonly writer: ReplicaId,
@@ -48,12 +52,17 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       readonly span?: Span<string>,
     ) {}
 
-    build(this: Tail): State {
-      return finish(folding(this, this.base, null))
+    folded(): State | undefined {
+      return this.#folded
+    }
+
+    built(): State {
+      this.#folded ??= finish(folding(this as unknown as Tail, this.base, null))
+      return this.#folded
     }
 
     get [heapPart](): State {
-      return builtState(this as unknown as Tail)
+      return this.built()
     }
   },
   lazyParts,
@@ -89,7 +98,7 @@ export function withoutCopiedTail(copy: State): State {
 /** Returns an editor in which the tail is folded. With a token, folding and the next edit share one copied path. */
 export function textEditor(state: State, owner: object | null): Editor<string> {
   if (!isTail(state)) return edit(state, owner)
-  const known = built.get(state)
+  const known = state.folded()
   return known === undefined ? folding(state, state.base, owner) : edit(known, owner)
 }
 
@@ -135,7 +144,7 @@ export function extended(tail: Tail, { writer, deletions, piece }: EditDelta): T
     const follows = piece.parentCounter === counter - 1 && piece.parentId === writer && piece.side === right
     if (!follows || counter !== next || deletions.length > 0 || deleted !== undefined) return undefined
     // A text that is read after each keystroke must not be folded from the start of its tail each time.
-    const known = built.get(tail)
+    const known = tail.folded()
     const typed = (known === undefined ? tail.typed : '') + piece.content
     return new TailRecord(known ?? base, writer, next + length, cursor + length, typed)
   }

@@ -13,13 +13,19 @@ import { joinSequences } from '../join'
 import { indexAtPath, spanAt } from '../span-tree'
 import { emptyState, type Piece, type SequenceState } from '../state'
 import { type EditDelta, isEdit, safeEdit } from './edit-delta'
+import { builtState } from './lazy-state'
 import { editTree, extended, isTail, textEditor } from './tail'
 
 type State = SequenceState<string>
 
 /** The join of two texts. */
 export function joinTexts(a: State, b: State, seenByA: Seen, seenByB: Seen, owner: object | null): State {
-  return (touchesOnlyNamed(seenByB) && joinEdit(a, b, seenByA)) || joinSequences(a, b, seenByA, seenByB, owner, null)
+  const edited = touchesOnlyNamed(seenByB) && joinEdit(a, b, seenByA)
+  if (edited) return edited
+  const ours = builtState(a)
+  const theirs = builtState(b)
+  const joined = joinSequences(ours, theirs, seenByA, seenByB, owner, null)
+  return joined === ours ? a : joined === theirs ? b : joined
 }
 
 /** Returns undefined unless `b` is empty or one edit, and applying it is simple. */

@@ -1,33 +1,41 @@
 /**
  * The value of a text. Each node of the tree caches its string, so after an edit only one path is joined again.
  *
- * Engines join long strings without copying them, until their characters are read.
+ * Engines join and slice long strings without copying them. So the first read makes one string, and gives each node a slice of it.
  */
-import { memoByIdentity } from '../../../core/base/memo'
 import { isWellFormed } from '../../../core/clock/replica-id'
 import { eachSpan, type Node } from '../span-tree'
 import type { SequenceState } from '../state'
 import { wellFormed } from './unicode'
 
+/** The text of each node. A node that has half of a surrogate pair is left out, and so are the nodes above it. */
+const texts = /* @__PURE__ */ new WeakMap<Node<string>, string>()
+/** Only foreign operations can have cut a pair. */
+const repaired = /* @__PURE__ */ new WeakMap<Node<string>, string>()
+
 /** Returns the text that a state shows. O(log n) after an edit. */
 export function viewText({ root }: SequenceState<string>): string {
-  return textBelow(root) ?? repairedText(root)
+  const known = repaired.get(root) ?? textBelow(root)
+  if (known === undefined) repaired.set(root, wellFormed(joinedSpans(root)))
+  return known ?? (repaired.get(root) as string)
 }
 
-/** Null if a leaf has half of a surrogate pair. */
-const textBelow: (node: Node<string>) => string | null = /* @__PURE__ */ memoByIdentity((node: Node<string>) => {
-  let shown = node.height === 0 ? joinedSpans(node) : ''
-  if (!isWellFormed(shown)) return null
-  for (const kid of node.kids) {
-    const part = textBelow(kid)
-    if (part === null) return null
-    shown += part
+/** `whole` is the text of the node, if its parent has computed it. */
+function textBelow(node: Node<string>, whole?: string): string | undefined {
+  const known = texts.get(node)
+  if (known !== undefined) return known
+  const { kids } = node
+  const text = whole ?? (kids.some(kid => texts.has(kid)) ? undefined : joinedSpans(node))
+  if (node.height === 0 && !isWellFormed(text as string)) return undefined
+  let joined = ''
+  for (const kid of kids) {
+    const part = textBelow(kid, text?.slice(joined.length, joined.length + kid.visible))
+    if (part === undefined) return undefined
+    joined += part
   }
-  return shown
-})
-
-/** Only foreign operations can have cut a pair. */
-const repairedText = /* @__PURE__ */ memoByIdentity((root: Node<string>) => wellFormed(joinedSpans(root)))
+  texts.set(node, text ?? joined)
+  return text ?? joined
+}
 
 function joinedSpans(node: Node<string>): string {
   let shown = ''
