@@ -7,14 +7,11 @@ const none = /* @__PURE__ */ Symbol('none')
 
 /** A `Map` for keys that are text or objects. */
 export class FewMap<Key, Value> {
+  size = 0
   /** The only entry; `none` if there is none, or a table. */
   #key: Key | typeof none = none
   #value: Value | undefined = undefined
   #table: Map<Key, Value> | undefined = undefined
-
-  get size(): number {
-    return this.#table?.size ?? (this.#key === none ? 0 : 1)
-  }
 
   has(key: Key): boolean {
     return this.#table?.has(key) ?? this.#key === key
@@ -36,16 +33,18 @@ export class FewMap<Key, Value> {
       this.#key = key
       this.#value = value
     }
+    this.size = this.#table?.size ?? 1
   }
 
   delete(key: Key): boolean {
     if (!this.has(key)) return false
     if (this.size === 1) this.clear()
-    else this.#table?.delete(key)
+    else if (this.#table?.delete(key)) this.size--
     return true
   }
 
   clear(): void {
+    this.size = 0
     this.#key = none
     this.#value = undefined
     this.#table = undefined

@@ -60,9 +60,9 @@ export class InboundQueue<Event> {
     const events = this.#events
     this.#isScheduled = false
     const endMs = clock.monotonicMs() + sliceMs
-    while (events.first() !== undefined && !this.#isPaused) {
+    for (let event = events.first(); event !== undefined && !this.#isPaused; event = events.first()) {
       try {
-        this.take(events.first() as Event)
+        this.take(event)
       } finally {
         // An event is never repeated because one of its effects has thrown.
         if (!this.#isPaused) events.shift()

@@ -13,7 +13,7 @@ import type { NodeMachine } from '../node/node'
 import type { NodeEffect, NodeEvent, NodeReply, NodeRequest } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
-import type { Part } from '../node/part'
+import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
 import type { Disk } from './disk'
 import type { StoreHost } from './host'
@@ -143,8 +143,11 @@ export class Shell {
   /** Happenings are made for one call each, so they become the event. */
   #stepNow(happening: Happening): void {
     const { clock, random } = this.host
-    const moment = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs(), random: random() }
-    this.#step(Object.assign(happening, moment) as NodeEvent)
+    const event = happening as Mutable<NodeEvent>
+    event.wallMs = clock.wallMs()
+    event.monotonicMs = clock.monotonicMs()
+    event.random = random()
+    this.#step(event)
   }
 
   /** One step. What it asks for is done later, in the order of the steps. */
@@ -158,7 +161,8 @@ export class Shell {
     try {
       const next = this.#node.step(this.state, event)
       this.state = next.state
-      for (let i = 0; i < next.effects.length; i++) this.#waiting.push(next.effects[i] as NodeEffect)
+      for (const effect of next.effects)
+        if (effect.kind !== 'reply' || effect.operation !== atOnce) this.#waiting.push(effect)
       return next.effects
     } finally {
       this.#isStepping = false
@@ -259,7 +263,7 @@ export class Shell {
         host.onError(new Error(effect.text))
         break
       case 'reply':
-        if (effect.operation !== atOnce) host.questions?.replied(effect.operation, effect.outcome)
+        host.questions?.replied(effect.operation, effect.outcome)
     }
   }
 }

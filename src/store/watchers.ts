@@ -81,7 +81,7 @@ export class Watchers {
 
   #call(isSync: boolean): void {
     // All values are those of one moment: what a listener changes is told after this batch.
-    const due: (readonly [value: unknown, listening: readonly Listening[]])[] = []
+    const due: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
     for (const group of this.#groups) {
       if (isSync && group.isToldSync) continue
       const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
@@ -89,9 +89,9 @@ export class Watchers {
       const value = group.read()
       const isNew = listening.some(({ last }) => !Object.is(last, value))
       group.isToldSync = isSync && isNew
-      if (isNew) due.push([value, listening])
+      if (isNew) due.push({ value, listening })
     }
-    for (const [value, listening] of due)
+    for (const { value, listening } of due)
       for (const each of listening) {
         if (!each.isOn || Object.is(each.last, value)) continue
         each.last = value

@@ -113,13 +113,11 @@ export function localChange<T extends AnyCrdt>(
   context: StoreContext,
   { label: name, of }: LocalField,
 ): LocalHandle<T>['change'] {
+  const [call, place] = [`${name}.change`, () => name]
   return recipe => {
-    checkFunction(`${name}.change`, recipe)
+    checkFunction(call, recipe)
     const field = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
-    const changed = named(
-      () => name,
-      () => context.change(of, field as (edit: never) => unknown),
-    )
+    const changed = named(place, () => context.change(of, field as (edit: never) => unknown))
     return receiptFor(context, changed)
   }
 }

@@ -70,104 +70,41 @@ export function publishedLedger({ outbox }: OfNode, of: DataClass): Ledger {
 
 // Each change copies these three records. They are written out, because spreading them costs a fifth of the change.
 
-export function setOutbox(context: StepContext, parts?: Partial<OutboxState>): void {
-  const {
-    eventual,
-    causal,
-    role,
-    decides,
-    isEdge,
-    earlierOwners,
-    expectsServer,
-    contacted,
-    hasMetServer,
-    contacts,
-    hidesFields,
-    isServing,
-    upstream,
-    round,
-    hello,
-    awaiting,
-    timers,
-    stall,
-  } = context.outbox
-  context.outbox = Object.assign(
-    {
-      eventual,
-      causal,
-      role,
-      decides,
-      isEdge,
-      earlierOwners,
-      expectsServer,
-      contacted,
-      hasMetServer,
-      contacts,
-      hidesFields,
-      isServing,
-      upstream,
-      round,
-      hello,
-      awaiting,
-      timers,
-      stall,
-    },
-    parts,
-  )
+function copyOutbox(context: StepContext): Mutable<OutboxState> {
+  const { eventual, causal, role, decides, isEdge, earlierOwners, expectsServer, contacted, hasMetServer, contacts, hidesFields, isServing, upstream, round, hello, awaiting, timers, stall } = context.outbox // biome-ignore format: one line
+  context.outbox = { eventual, causal, role, decides, isEdge, earlierOwners, expectsServer, contacted, hasMetServer, contacts, hidesFields, isServing, upstream, round, hello, awaiting, timers, stall } // biome-ignore format: one line
+  return context.outbox
 }
 
-export function setClass(context: StepContext, of: DataClass, parts?: Partial<ClassOutbox>): void {
+function copyClass(context: StepContext, of: DataClass): Mutable<ClassOutbox> {
   const { ledger, unsavedVoids, servers, reasons, voided, repaired, irreversible, follower, disk } = context.outbox[of]
-  setOutbox(context)
-  const copy: Mutable<OutboxState> = context.outbox
-  copy[of] = Object.assign(
-    { ledger, unsavedVoids, servers, reasons, voided, repaired, irreversible, follower, disk },
-    parts,
-  )
+  const copy = { ledger, unsavedVoids, servers, reasons, voided, repaired, irreversible, follower, disk }
+  copyOutbox(context)[of] = copy
+  return copy
+}
+
+/** Replaces a follower by a copy, which the caller may change at once. */
+export function copyFollower(context: StepContext, of: DataClass): Mutable<Follower> {
+  const { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, isOffering, doubtful, reset, noted, reported } = followerOf(context, of) // biome-ignore format: one line
+  const copy = { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, isOffering, doubtful, reset, noted, reported } // biome-ignore format: one line
+  copyClass(context, of).follower = copy
+  return copy
+}
+
+export function setOutbox(context: StepContext, parts: Partial<OutboxState>): void {
+  Object.assign(copyOutbox(context), parts)
+}
+
+export function setClass(context: StepContext, of: DataClass, parts: Partial<ClassOutbox>): void {
+  Object.assign(copyClass(context, of), parts)
+}
+
+export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
+  Object.assign(copyFollower(context, of), parts)
 }
 
 export function addIrreversible(context: StepContext, of: DataClass, dots: CausalContext): void {
   setClass(context, of, { irreversible: joinContexts(context.outbox[of].irreversible, dots) })
-}
-
-export function setFollower(context: StepContext, of: DataClass, parts: Partial<Follower>): void {
-  const {
-    shown,
-    outbox,
-    hasPending,
-    isExact,
-    durable,
-    savedBy,
-    wanted,
-    provisional,
-    unverified,
-    isOffering,
-    doubtful,
-    reset,
-    noted,
-    reported,
-  } = followerOf(context, of)
-  setClass(context, of)
-  const copy: Mutable<ClassOutbox> = context.outbox[of]
-  copy.follower = Object.assign(
-    {
-      shown,
-      outbox,
-      hasPending,
-      isExact,
-      durable,
-      savedBy,
-      wanted,
-      provisional,
-      unverified,
-      isOffering,
-      doubtful,
-      reset,
-      noted,
-      reported,
-    },
-    parts,
-  )
 }
 
 export function setServers(context: StepContext, of: DataClass, parts: Partial<AmongServers>): void {
@@ -212,7 +149,8 @@ export const reasonsMax = 1000
 
 /** Remembers the latest reasons for rejections. */
 export function keepReasons(context: StepContext, of: DataClass, reasons: readonly Reason[]): void {
-  setClass(context, of, { reasons: [...context.outbox[of].reasons, ...reasons].slice(-reasonsMax) })
+  if (reasons.length > 0)
+    setClass(context, of, { reasons: [...context.outbox[of].reasons, ...reasons].slice(-reasonsMax) })
 }
 
 /** Records a contact with a server. Returns true if it is closer than all earlier ones. */
@@ -242,7 +180,11 @@ export function addChange(
   const entry = { delta, undoes: undoes && commonDots(undoes, dots), isVoid: false, saw }
   const outbox = withEntry(type, before, entry, (context.outbox.upstream === undefined ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
-  setFollower(context, of, { shown, outbox, hasPending: true, noted: outbox.dots })
+  const follower = copyFollower(context, of)
+  follower.shown = shown
+  follower.outbox = outbox
+  follower.hasPending = true
+  follower.noted = outbox.dots
   markDirty(context, settings)
 }
 

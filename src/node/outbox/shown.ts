@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
-import { confirmedOf, followerOf, markDirty, setClass, setFollower } from './context'
+import { confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
 import { joinOf, withoutFirst } from './pages'
@@ -73,7 +73,7 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
   const confirmed = confirmedOf(context, of)
   for (const delta of deltas) refuseFork(shown, delta)
   if (!hasPending) {
-    setFollower(context, of, { shown: replicaOf(shown.id, confirmed, confirmed.log) })
+    copyFollower(context, of).shown = replicaOf(shown.id, confirmed, confirmed.log)
     return
   }
   const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))

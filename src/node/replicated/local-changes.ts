@@ -56,7 +56,8 @@ export function edit(context: StepContext, settings: Replicated, asked: Edit): O
   } catch (error) {
     return failed(`The change threw: ${String(error)}`)
   }
-  const [after, delta] = made
+  // An array pattern would allocate an iterator for each change.
+  const { 0: after, 1: delta } = made
   if (after === before) return changed()
   const problem =
     (asked.kind === 'change' ? itemProblem(type, delta.state, settings.messageBytes) : undefined) ??
@@ -107,7 +108,7 @@ function ownProblem(
   after: Delta<AnyCrdt>,
 ): string | undefined {
   const { type } = settings[of]
-  const [hidden] = context.partial.lacks.length === 0 ? [] : heldOf(type, delta, lacksOf(context, settings[of]))
+  const hidden = context.partial.lacks.length === 0 ? undefined : heldOf(type, delta, lacksOf(context, settings[of]))[0]
   if (hidden !== undefined)
     return explained(
       'permission',
