@@ -77,16 +77,24 @@ function machinesOf(first: readonly Part[], settings: ReplicatedSettings & NodeC
   ])
   const partsIn = ({ added }: NodeState): readonly Part[] => (added.length === 0 ? first : withAdded(added))
   const initial: NodeState = Object.assign(emptyNode(settings), ...first.map(part => part.initial))
+  const firstNames = namesOf(first)
+  const copyPartStates = (target: object, source: object, parts: readonly Part[]): void => {
+    for (const name of parts === first ? firstNames : namesOf(parts))
+      (target as Properties)[name] = (source as Properties)[name]
+  }
   return ({ id }) => ({
     initial,
     partsIn,
     step(state, event) {
       const context = beginStep(id, state, event, partsIn(state), findPart)
+      copyPartStates(context, state, context.parts)
       for (const part of context.parts) part.beforeEvent?.(context, state)
       dispatch(context, event)
       while (followUp(context));
       for (const part of context.parts) part.afterEvent?.(context, state)
-      return { state: stateOf(context), effects: permittedEffects(context, settings) }
+      const next = stateOf(context)
+      copyPartStates(next, context, context.parts)
+      return { state: next, effects: permittedEffects(context, settings) }
     },
   })
 }
@@ -208,22 +216,18 @@ function beginStep(
   const { life, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  const context: StepContext = { self, moment, parts, findPart, effects: [], local: [], gained: [], joined: [], isMembersNew: false, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
-  return withPartStates(context, state, parts)
+  return { self, moment, parts, findPart, effects: [], local: [], gained: [], joined: [], membersFrom: undefined, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
 }
 
 function stateOf(context: StepContext): NodeState {
   const { self, moment, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
   const aheadMs = moment.wallMs - moment.monotonicMs
-  const state: NodeState = { self, aheadMs, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
-  return withPartStates(state, context, context.parts)
+  return { self, aheadMs, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
 }
 
 type Properties = Record<string, unknown>
 
-function withPartStates<Target extends object>(target: Target, source: object, parts: readonly Part[]): Target {
-  for (const { initial } of parts)
-    if (initial !== undefined)
-      for (const name in initial as Properties) (target as Properties)[name] = (source as Properties)[name]
-  return target
-}
+/** Returns the properties that some parts add to the state. */
+const namesOf = /* @__PURE__ */ memoByIdentity((parts: readonly Part[]) =>
+  parts.flatMap(({ initial }) => Object.keys(initial ?? {})),
+)

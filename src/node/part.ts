@@ -114,8 +114,8 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   readonly gained: Gained[]
   /** What a follower's confirmed state has gained. `isUnverified` if no upstream has sent it. */
   readonly joined: { readonly of: DataClass; readonly delta: Delta<AnyCrdt>; readonly isUnverified: boolean }[]
-  /** True if the members have changed in this step. */
-  isMembersNew: boolean
+  /** If the members have changed in this step: the peer that reported them, or this node. */
+  membersFrom: string | undefined
 }
 
 /** What a class of data has gained. */

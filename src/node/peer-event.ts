@@ -11,9 +11,9 @@ export type PeerEvent =
       /** What the peer is to this node; undefined between equals, such as tabs. */
       readonly role?: PeerRole | undefined
       /** The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if left out. */
-      readonly hidden?: readonly string[]
+      readonly hidden?: readonly string[] | undefined
       /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
-      readonly denied?: readonly string[]
+      readonly denied?: readonly string[] | undefined
       /** The number of fields that the peer lets this node change. */
       readonly writable?: number | undefined
       /** True if this node has dialed the peer, even if the connection in use is one that the peer has opened. */

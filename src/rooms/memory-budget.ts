@@ -8,7 +8,8 @@
 import { getHeapStatistics } from 'node:v8'
 import { classes } from '../node/node-message'
 import { heldLimits } from '../node/node-state'
-import { elsewhere } from '../node/replicated/memory-limits'
+import { shownOf } from '../node/outbox/context'
+import { sizeOfVersion } from '../node/replicated/memory-limits'
 import type { SyncState } from '../node/sync/sync-state'
 import type { StoreContext } from '../store/context'
 import type { Clock } from '../store/platform'
@@ -131,8 +132,10 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
 function sizeOf(context: StoreContext): number {
   const state = context.state()
   const parts = context.currentNode().shell.parts()
-  let bytes = roomBytes + elsewhere({ ...state, parts }, 'eventual') + elsewhere({ ...state, parts: [] }, 'causal')
+  let bytes = roomBytes
+  for (const part of parts) bytes += part.bytes?.(state) ?? 0
   for (const of of classes) {
+    bytes += sizeOfVersion(shownOf(state, of))
     const recent = (state[of].sync as unknown as SyncState<AnyCrdt>).outbox
     bytes += recent.bytes - (recent.milestones[0]?.bytes ?? 0)
   }

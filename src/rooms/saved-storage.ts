@@ -146,7 +146,8 @@ class SavedRecords extends KeptRecords {
     if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
     this.next ??= this.newBatch()
     if (this.rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
-    return this.next.saved
+    // Each save has all records, so the schema is never missing. A new room's first changes must not wait for a save of their own.
+    return changes.every(({ key }) => key.startsWith('schema/')) ? Promise.resolve() : this.next.saved
   }
 
   imported(): void {

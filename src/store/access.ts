@@ -28,9 +28,12 @@ export function hiddenOf(
   { given, received }: Pick<LinkedPeer, 'given' | 'received'>,
   { fields }: Plan,
 ): readonly string[] {
-  const rules = [given?.read, received?.read].flatMap(read => (Array.isArray(read) ? [ruleOf('read', read)] : []))
+  const rules = [given?.read, received?.read].filter(Array.isArray).map(read => ruleOf('read', read))
   const history = given?.history === false || received?.history === false ? classes.map(historyOf) : []
-  return [...rules, ...history, ...fields.flatMap(({ name }) => (isHidden(rules, name) ? [name] : []))]
+  return rules.concat(
+    history,
+    rules.length > 0 ? fields.map(({ name }) => name).filter(name => isHidden(rules, name)) : [],
+  )
 }
 
 /** Returns true if a peer decides what this store may do. A client never does, and an equal only if it has rules. */

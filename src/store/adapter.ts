@@ -21,6 +21,8 @@ export interface Connection {
   readonly bufferedBytes: () => number
   /** Pauses or resumes reading from the network. Omit it if the platform cannot pause, as in browsers. */
   readonly setReading?: (isReading: boolean) => void
+  /** Gathers frames into one write until the returned function is called. The store uses it during the handshake. Calls may overlap. */
+  readonly cork?: () => () => void
   /** Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice. */
   readonly close: (reason: string, code?: CloseCode) => void
 }

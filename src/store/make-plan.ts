@@ -34,10 +34,13 @@ export function planOf(schema: Schema): Plan {
   // Migrations are under symbols.
   const keys = Reflect.ownKeys(schema) as string[]
   // A copy, since the application may change its objects.
-  const content = keys.flatMap(key => [key, ...Object.entries(schema[key] ?? {}).flat()])
+  const content: unknown[] = []
+  for (const key of keys) content.push(key, ...Object.keys(schema[key] ?? {}), ...Object.values(schema[key] ?? {}))
   const type = Object.values(schema)[0]?.type ?? plans
   const known = plans.get(type) ?? []
-  const hit = known.find(each => hasSame(each.content, content))
+  const hit = known.find(
+    each => each.content.length === content.length && content.every((part, at) => Object.is(part, each.content[at])),
+  )
   if (hit !== undefined) return hit.plan
   const migration = keys.map(key => migrationIn(schema[key]?.type ?? (schema[key] as Migrating))).find(Boolean)?.(
     schema,
@@ -149,9 +152,9 @@ function isType(value: unknown): value is AnyCrdt {
 
 /** Returns true if two objects or arrays have the same properties with the same values. */
 export function hasSame(one: object, other: object): boolean {
-  const entries = Object.entries(one)
+  const keys = Object.keys(one)
   return (
-    entries.length === Object.keys(other).length &&
-    entries.every(([key, value]) => Object.hasOwn(other, key) && Object.is(value, Reflect.get(other, key)))
+    keys.length === Object.keys(other).length &&
+    keys.every(key => Object.hasOwn(other, key) && Object.is(Reflect.get(one, key), Reflect.get(other, key)))
   )
 }

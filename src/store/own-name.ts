@@ -5,6 +5,7 @@
  */
 import { InvariantError, show } from '../core/base/error'
 import { toBase64Url } from '../core/codec/base64url'
+import { putUint32 } from '../core/codec/checksum'
 import type { StorageSession } from './adapter'
 import { textIn, textRecord } from './disk'
 import type { StoreOptions } from './options'
@@ -15,7 +16,10 @@ const nameRecord = 'replica'
 
 /** Draws a name: 64 random bits in 11 characters. */
 export function newName(random: () => number): string {
-  return toBase64Url(Uint8Array.from([random(), random()].flatMap(n => [n >>> 24, n >>> 16, n >>> 8, n])))
+  const bytes = new Uint8Array(8)
+  putUint32(bytes, 0, random())
+  putUint32(bytes, 4, random())
+  return toBase64Url(bytes)
 }
 
 /** The name of a store while another one holds its storage, such as a second tab. */

@@ -268,11 +268,10 @@ export class Peers implements LinkEvents, ShellPeers {
     const unmet = (last?.unmet ?? 0) + 1
     this.known.set(name, { isClient: role === 'client', unmet, hidden: hidden.join('\n'), ended: undefined })
     this.#reached = undefined
-    const about = { ...(role && { role }), ...(hidden.length > 0 && { hidden }), ...(denied && { denied }) }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const roundTripMs = this.links.to(name)?.roundTripMs
     const isTab = peer.label.startsWith('broadcast-channel ')
-    inbound.push({ kind: 'connected', peer: name, isTab, hasOutbox, isDialed, writable, roundTripMs, ...about })
+    inbound.push({ kind: 'connected', peer: name, role, hidden: hidden.length > 0 ? hidden : undefined, denied, isTab, hasOutbox, isDialed, writable, roundTripMs }) // biome-ignore format: one line
   }
 }
 

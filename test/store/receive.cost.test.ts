@@ -91,7 +91,7 @@ test('a letter costs each client little, and the server a little for each client
   const [few, many] = [await costWith(11), await costWith(41)]
   const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30
   expect(perClient('others')).toBeLessThan(1250)
-  expect(perClient('server')).toBeLessThan(120)
+  expect(perClient('server')).toBeLessThan(85)
   expect(perClient('acks')).toBeLessThan(700)
   expect([many.each, many.after]).toEqual([expect.closeTo(14, 0), expect.closeTo(14, 0)])
 })

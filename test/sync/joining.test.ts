@@ -104,3 +104,15 @@ describe('10 clients that join a long text or list', () => {
     expect(encoded / counting.cutting!.size(net.replica('server').state)).toBeLessThan(2.5)
   })
 })
+
+test('the first change after clients have joined is one broadcast, which copies none of them', () => {
+  const server = served(100)
+  for (const name of names.slice(0, 5)) server.join(name)
+  server.pass(1600)
+  const { peers } = server.state('server')
+  const sent = server.set(100, 101).filter(({ kind }) => kind === 'broadcast' || kind === 'send')
+  expect(sent).toMatchObject([{ kind: 'broadcast', to: names.slice(0, 5) }])
+  expect(server.state('server').peers).toBe(peers)
+  server.run()
+  expect(server.joined(names.slice(0, 5))).toBe(5)
+})

@@ -1,8 +1,10 @@
 // When clients acknowledge what their server sends.
 
-import { pnCounter, versionOf } from 'meldkit'
+import { pnCounter, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { network } from './support/by-hand'
+import { countDots } from '../../src/core/clock/causal-context'
+import type { SyncState } from '../../src/node/sync/sync-state'
+import { type Letter, network } from './support/by-hand'
 
 test('clients that have heard the same acknowledge it at different times', () => {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
@@ -39,4 +41,61 @@ test('a member acknowledges what it has saved while the handshakes were under wa
   net.advance(20)
   net.pass(20)
   expect(net.state('bob').peers.get('ann')?.saved).toEqual(versionOf(net.replica('ann').seen))
+})
+
+/** A server with one client, and a function that makes some changes at intervals. That returns how far the client was behind at most. */
+function streaming() {
+  const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
+  net.start('client')
+  net.step('server', { kind: 'connected', peer: 'client', role: 'client' })
+  net.step('client', { kind: 'connected', peer: 'server', role: 'server', isOnlySource: true })
+  net.pass(100)
+  const countAt = (name: string) => countDots(net.replica(name).seen)
+  const stream = (count: number, gapMs: number, isLost?: (letter: Letter) => boolean) => {
+    let behind = 0
+    for (let i = 0; i < count; i++) {
+      net.change('server', edit => edit.increment(1))
+      net.pass(gapMs, isLost)
+      behind = Math.max(behind, countAt('server') - countAt('client'))
+    }
+    return behind
+  }
+  const acks = () => net.effects('client').filter(each => each.kind === 'send' && each.message.kind === 'ack').length
+  return { ...net, stream, acks }
+}
+
+test('a client acknowledges steady typing every few seconds, and its end within 1.5 s', () => {
+  const net = streaming()
+  expect(net.stream(200, 100)).toBe(0)
+  expect(net.acks()).toBeGreaterThanOrEqual(5)
+  expect(net.acks()).toBeLessThanOrEqual(8)
+  net.pass(1400)
+  expect(net.state('server').peers.get('client')?.seen).toEqual(net.replica('server').seen)
+  expect(net.notes('server')).not.toContain('sent again')
+})
+
+test('a client acknowledges a fast stream before the server has to stop it', () => {
+  const net = streaming()
+  expect(net.stream(500, 2)).toBe(0)
+  expect(net.acks()).toBeLessThan(6)
+})
+
+test('a server waits for a postponed acknowledgement, but not for ever', () => {
+  const net = streaming()
+  const isAck = ({ message }: Letter) => message.kind === 'ack'
+  net.stream(70, 100, isAck)
+  expect(net.notes('server')).not.toContain('sent again')
+  net.stream(10, 100, isAck)
+  expect(net.notes('server')).toContain('sent again')
+})
+
+test('a client keeps no deltas for its only source, and still brings a later neighbor up to date', () => {
+  const net = streaming()
+  net.stream(20, 10)
+  expect((net.state('client') as SyncState<never>).outbox.entries.length).toBe(0)
+  net.start('tab')
+  net.step('client', { kind: 'connected', peer: 'tab' })
+  net.step('tab', { kind: 'connected', peer: 'client' })
+  net.stream(5, 10)
+  expect(view(pnCounter(), net.replica('tab'))).toBe(25)
 })

@@ -6,7 +6,6 @@
  */
 import type { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
@@ -197,7 +196,6 @@ function acceptClient(
   // No closure holds the request: a server has thousands of connections.
   const { socket: tcp, url, headers } = request
   const { remoteAddress: address = 'unknown', remotePort } = tcp
-  let greetings = greetingFrames
   const from = `${address}:${remotePort}`
   const isStranger = (): boolean => handlers?.isAccepted?.() === false
   const client: Client = { address, isStranger, end }
@@ -231,10 +229,6 @@ function acceptClient(
     isIncoming: true,
     send(frame) {
       if (isOver) return
-      if (greetings > 0 && greetings-- && tcp.writableCorked === 0) {
-        tcp.cork()
-        process.nextTick(uncork, tcp)
-      }
       if (frame.length <= shortBytes && socket.readyState === socket.OPEN && !isBun) tcp.write(binaryMessage(frame))
       else socket.send(frame)
       if (socket.bufferedAmount > bufferedBytesMax)
@@ -242,13 +236,13 @@ function acceptClient(
     },
     bufferedBytes: () => socket.bufferedAmount,
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
+    cork() {
+      tcp.cork()
+      return () => tcp.uncork()
+    },
     setReading: isReading => (isReading ? socket.resume() : socket.pause()),
   })
 }
-
-/** The first frames of a connection come in bursts, and each burst is one system call. Later ones mostly come alone. */
-const greetingFrames = 10
-const uncork = (tcp: Socket): void => tcp.uncork()
 
 /** Longer messages are not copied. */
 const shortBytes = 1024

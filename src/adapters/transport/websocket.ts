@@ -109,15 +109,16 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
       'webSocket needs a global WebSocket, or options.WebSocket: on Node 20 install ws and pass its WebSocket.',
     )
   const running = new Set<Attempts>()
+  const label = `websocket ${publicAddress(url)}`
   return {
-    label: `websocket ${publicAddress(url)}`,
+    label,
     role: 'client',
     hasFailed: () => [...running].some(attempts => attempts.hasFailed()),
     reconnect() {
       for (const attempts of running) attempts.now()
     },
     async start(host) {
-      const attempts = keepConnected(host, url, Socket, options)
+      const attempts = keepConnected(host, url, label, Socket, options)
       // An address that is asked for may take its time.
       if (options.url === undefined) await attempts.first
       running.add(attempts)
@@ -141,6 +142,7 @@ interface Attempts {
 function keepConnected(
   host: TransportHost,
   url: string,
+  label: string,
   Socket: NonNullable<WebSocketOptions['WebSocket']>,
   options: WebSocketOptions,
 ): Attempts {
@@ -178,7 +180,7 @@ function keepConnected(
     try {
       const address = options.url === undefined ? url : await inTime(options.url())
       if (isStopped) return
-      socket = followSocket(new Socket(address, [subprotocol]), `websocket ${publicAddress(url)}`, host, options, again)
+      socket = followSocket(new Socket(address, [subprotocol]), label, host, options, again)
     } catch (cause) {
       if (mayThrow) {
         unsubscribe?.()
@@ -287,6 +289,8 @@ function connectionOf(
   isOver: () => boolean,
   end: (reason: string, number?: number) => void,
 ): Connection {
+  // Only the package ws has it. Without it, each frame is a write of its own.
+  const tcp = (socket as { readonly _socket?: { cork?(): void; uncork?(): void } })._socket
   return {
     label,
     info: {},
@@ -296,6 +300,10 @@ function connectionOf(
     },
     // React Native leaves it undefined.
     bufferedBytes: () => socket.bufferedAmount ?? 0,
+    cork() {
+      tcp?.cork?.()
+      return () => tcp?.uncork?.()
+    },
     // Later: who closes may be in the middle of `connected`, and has no handlers yet.
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
   }

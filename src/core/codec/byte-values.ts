@@ -35,6 +35,11 @@ export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
   return bytes
 }
 
+/** Returns a part of some bytes, to be read only. A view would give a small array memory of its own, which costs more than a copy. */
+export function partOfBytes(bytes: Uint8Array, start: number, end?: number): Uint8Array {
+  return bytes.length > 64 ? bytes.subarray(start, end) : bytes.slice(start, end)
+}
+
 /** The form of bytes in JSON. */
 export interface JsonBytes {
   readonly $bytes: string

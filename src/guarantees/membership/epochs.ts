@@ -15,7 +15,7 @@ import { askFor, type Epochs } from './part'
 export const epochs: Epochs = { receiveLater, look, refusesRemoved }
 
 /** Takes over later members: persisted before anything is answered in their epoch. */
-export function adopt(context: StepContext, members: Members): boolean {
+export function adopt(context: StepContext, members: Members, from: string = context.self): boolean {
   if (members.epoch <= context.members.epoch) return false
   context.members = members
   context.isRemoved = members.removed.includes(context.self)
@@ -24,7 +24,7 @@ export function adopt(context: StepContext, members: Members): boolean {
   if (context.isRemoved) note(context, 'removed')
   for (const part of context.parts) part.epochChanged?.(context)
   for (const part of context.parts) part.epochEntered?.(context)
-  context.isMembersNew = true
+  context.membersFrom = from
   return true
 }
 
@@ -36,7 +36,7 @@ function receiveLater(
   later: Members,
 ): void {
   if (!areAble(later)) return
-  if (isBelieved(context, changeFilter, from)) adopt(context, later)
+  if (isBelieved(context, changeFilter, from)) adopt(context, later, from)
   else {
     note(context, 'members not believed')
     for (const name of votersOf(context.members)) if (name !== context.self) askFor(context, name)

@@ -58,11 +58,12 @@ export function membershipPart(
       if (role !== 'client' || !isReliable) askFor(context, peer)
     },
     followUp(context) {
-      if (!context.isMembersNew) return false
-      context.isMembersNew = false
+      const { membersFrom } = context
+      if (membersFrom === undefined) return false
+      context.membersFrom = undefined
       if (isReliable) {
         for (const name of peersOf(context, 'eventual').keys())
-          send(context, name, { to: 'members', members: context.members })
+          if (name !== membersFrom) send(context, name, { to: 'members', members: context.members })
         keepLooking(context)
       }
       for (const part of context.parts) part.membersChanged?.(context)

@@ -27,18 +27,7 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
       ? assumedHello('authority', true)
       : undefined
   // The event is kept without its moment, which a server would store thousands of times.
-  const kept = {
-    kind,
-    peer,
-    role,
-    hasOutbox,
-    hidden,
-    denied,
-    writable,
-    roundTripMs,
-    isTab,
-    isDialed,
-  } as Contact['event']
+  const kept = { kind, peer, role, hasOutbox, hidden, denied, writable, roundTripMs, isTab, isDialed }
   const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
   if (hidden?.length) setOutbox(context, { hidesFields: true })

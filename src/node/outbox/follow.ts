@@ -113,8 +113,8 @@ export function claimOf(context: StepContext, settings: ClassSettings): Claim {
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
   const { upstream, isServing } = context.outbox
   const contact = contactOf(context, name)
-  // A new session has nothing queued that the upstream could take for a submit.
-  if (name === upstream)
+  // A new session has nothing queued that the upstream could take for a submit. A plain client's first one is still unused.
+  if (name === upstream && (isServing || context.outbox.round > 0))
     for (const of of classes) {
       const { replica: confirmed } = context[of].sync
       const { reset } = followerOf(context, of)
@@ -143,7 +143,7 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
 function greeting(context: StepContext, settings: ClassSettings, peer: string): number {
   const { effects } = context
   const { length } = effects
-  tell(context, settings, { kind: 'connected', peer, role: 'server' })
+  tell(context, settings, { kind: 'connected', peer, role: 'server', isOnlySource: !context.outbox.isServing })
   const at = effects.findIndex(({ kind }, i) => i >= length && kind === 'send')
   if (at < 0) return 0
   effects.splice(at, 1)
@@ -204,7 +204,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   keepReasons(context, of, reasons)
   // An entry shows whether its change wrote to a hidden field.
   const unknown = subtractContexts(verdict.doubtful, joinContexts(outbox.dots, doubtful))
-  setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
+  if (hasDots(unknown)) setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
   if (reset !== undefined) {
     setFollower(context, of, { reset: { ...reset, ledger, lacks, isEmpty } })
     return

@@ -31,8 +31,9 @@ function isFollower(context: StepContext, name: string): boolean {
 }
 
 /** Routes a message by this store's role, and by what its sender is to it. */
-export function route(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
-  const { event, isDirect, isSink, source } = contactOf(context, from)
+export function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
+  const { event, isDirect, isSink, source } = contact
+  const from = event.peer
   if (message.to === 'outbox') {
     if (event.hasOutbox) receiveBody(context, settings, from, message.body)
     return

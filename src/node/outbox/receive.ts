@@ -61,7 +61,7 @@ export function receive(context: StepContext, settings: OutboxSettings, from: st
     if (message.to !== 'outbox' && !settings.isReliable && role !== 'follower')
       hearMessage(context, settings, from, message)
   } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
-    settings.serving().route(context, settings, from, message)
+    settings.serving().route(context, settings, contact, message)
   else if (message.to === 'outbox') receiveAsFollower(context, settings, from, message.body)
   else if (contact.source?.isOpen) {
     hearMessage(context, settings, from, message)

@@ -20,7 +20,7 @@ import type { Ledger } from './ledger'
 import type { Body, BodyOf, Notice, OutboxMessage, Repair, Submit, Terms } from './messages'
 import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
-import type { TimerName, Topology } from './state'
+import type { Contact, TimerName, Topology } from './state'
 
 /** The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats the step. */
 export interface OutboxCode {
@@ -68,7 +68,7 @@ export interface Serving {
   readonly meet: Step<[peer: string, isAsking: boolean]>
   readonly arrangeAll: Step<[name?: string]>
   readonly termsOf: Step<[name: string], Terms>
-  readonly route: Step<[from: string, message: ClassMessage | OutboxMessage]>
+  readonly route: Step<[contact: Contact, message: ClassMessage | OutboxMessage]>
   readonly receiveAsNeighbor: Step<[from: string, body: Body]>
   readonly openMutual: Step<[from: string, verdicts: Verdicts]>
   publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void

@@ -4,7 +4,7 @@
 
 import { highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { type Delta, emptyDelta, replica } from '../../replica/replica'
+import { type Delta, emptyDelta, type Replica, replica } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
@@ -34,8 +34,15 @@ export function startClass(
   damaged: readonly string[],
 ): void {
   const { of, type } = settings
-  const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
+  const { members } = context
   const writer = writerIn(context, of, context.life)
+  const start = (replica: Replica<AnyCrdt>): void =>
+    tell(context, settings, { kind: 'start', replica, members: votersOf(members), epoch: members.epoch })
+  if (records.size + damaged.length === 0) {
+    start(replica(type, writer))
+    return
+  }
+  const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
   const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
   const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
   context[of] = { ...emptyClass(settings), disk }
@@ -49,12 +56,7 @@ export function startClass(
     context.damaged = [...context.damaged, ...loaded.damaged]
     note(context, `${of} record damaged`)
   }
-  tell(context, settings, {
-    kind: 'start',
-    replica: own,
-    members: votersOf(context.members),
-    epoch: context.members.epoch,
-  })
+  start(own)
   if (loaded.isScattered) write(context, settings)
 }
 

@@ -107,6 +107,7 @@ function markKey(of: DataClass, number: number | ''): string {
 /** The numbers of the records whose keys begin so, ascending. */
 export function numbersOf(prefix: string, keys: readonly string[]): readonly number[] {
   const numbers = keys.filter(key => key.startsWith(prefix)).map(key => Number(key.slice(prefix.length)))
+  if (numbers.length === 0) return numbers
   return [...new Set(numbers)].filter(number => Number.isSafeInteger(number) && number > 0).sort((a, b) => a - b)
 }
 

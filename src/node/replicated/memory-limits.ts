@@ -90,9 +90,8 @@ function remember({ before, after }: Growth, bytes: number): undefined {
 }
 
 /** What a version takes in memory with its history. */
-const sizeOfVersion = /* @__PURE__ */ memoByIdentity(
-  ({ state, seen }: Delta<AnyCrdt>) => heapSize(state) + historyBytes(seen),
-)
+export const sizeOfVersion = ({ state, seen }: Delta<AnyCrdt>): number =>
+  sizeOfPart(state as object) + historyBytes(seen)
 
 function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContext, elsewhere: number): boolean {
   const { fieldBytesMax, storeBytesMax, writersMax } = limits

@@ -69,6 +69,7 @@ export function schemaPart(
   const own = known(JSON.stringify(description), description)
   const [ofDisk, ofSilent] = [schemasWith([], translator), schemasWith([], translator, false)]
   const fresh: SchemaState = { own, stored: [], ofDisk, ofSilent, peers: emptyChamp(), translator }
+  const firstRecord = once(() => schemaRecord(1, own.text))
   const shared = new Map<string, KnownVersion>()
 
   function versionOf(text: string): KnownVersion | undefined {
@@ -110,7 +111,8 @@ export function schemaPart(
       )
       context.schema = stored.length === 0 ? fresh : { ...fresh, stored, ofDisk: reader }
       if (isVolatile || stored.includes(own.text)) return
-      const { key, value } = schemaRecord((numbers.at(-1) ?? 0) + 1, own.text)
+      const { key, value } =
+        numbers.length === 0 ? firstRecord() : schemaRecord((numbers.at(-1) as number) + 1, own.text)
       persist(context, key, value)
     },
     connected(context, { peer, hidden = fresh.stored }) {

@@ -5,29 +5,39 @@ import { emptyReplicaMap, mapDifferentReplicas } from '../../core/clock/replica-
 import type { VersionVector } from '../../core/clock/version-vector'
 import type { PeerDraft, Step } from './extensions'
 import { editPeer, isMember, send, setTimer } from './step'
-import type { SyncSession } from './sync-message'
 import { none, sessionUnit, unknownPeer } from './sync-state'
 
-/** Schedules an acknowledgement. On an unreliable network it is sent at once. */
-export function scheduleAck(step: Step, peer: PeerDraft, isPatient = false): void {
-  const { isReliable, batchMs, ackMs } = step.options
-  // A server needs no receipts of its clients. It has to know now and then how far they are.
-  const isLate = isPatient && peer.role === 'server' && !isMember(step)
-  const dueMs = step.nowMs + (isLate ? lateMs(ackMs, step.state.session) : batchMs)
+/** A client acknowledges this long after the last change, at the latest. */
+export const quietMs = 1500
+/** It also acknowledges before so many messages have arrived, or their share of the window: the sender stops at 256. */
+const messagesMax = 192
+
+/** Schedules an acknowledgement. On an unreliable network it is sent at once. `patientBytes` is the size of a message that can wait for it. */
+export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number): void {
+  const { options, state, nowMs } = step
+  const { isReliable, batchMs, ackMs, windowBytes } = options
   if (!isReliable) sendAck(step, peer)
-  else if (dueMs < peer.ackDueMs) scheduleAckAt(step, peer, dueMs)
+  else if (patientBytes === undefined || peer.role !== 'server' || isMember(step))
+    scheduleAckAt(step, peer, Math.min(peer.ackDueMs, nowMs + batchMs))
+  else {
+    // A server needs no receipts of its clients, only their progress. The session staggers those of a thousand clients.
+    const share = 0.5 + (Math.floor(state.session / sessionUnit) % 1024) / 2048
+    const usedMs = (ackMs * Math.max(1, (256 * patientBytes) / windowBytes)) / messagesMax
+    const latestMs = Math.min(peer.ackLatestMs, nowMs + (ackMs * (1 + share)) / 2) - usedMs
+    const dueMs = Math.min(latestMs, nowMs + Math.min(ackMs, quietMs) * share)
+    scheduleAckAt(step, peer, Math.ceil(Math.max(nowMs, dueMs)), latestMs)
+  }
 }
 
-export function scheduleAckAt(step: Step, peer: PeerDraft, dueMs: number): void {
+/** Later messages may postpone the acknowledgement until `latestMs`. */
+export function scheduleAckAt(step: Step, peer: PeerDraft, dueMs: number, latestMs: number = dueMs): void {
   const { state } = step
+  // The timer moves with the only acknowledgement, which saves a step that would find nothing due.
+  if (dueMs > peer.ackDueMs && state.pendingAcks.length === 1) state.ackTimerMs = Number.POSITIVE_INFINITY
   peer.ackDueMs = dueMs
+  peer.ackLatestMs = latestMs
   if (!state.pendingAcks.includes(peer.name)) state.pendingAcks = [...state.pendingAcks, peer.name]
   setAckTimer(step, dueMs)
-}
-
-/** Returns between half and all of `ackMs`, so that a thousand clients do not acknowledge at the same moment. */
-function lateMs(ackMs: number, session: SyncSession): number {
-  return Math.ceil((ackMs * (1024 + (Math.floor(session / sessionUnit) % 1024))) / 2048)
 }
 
 function setAckTimer(step: Step, dueMs: number): void {
@@ -45,7 +55,7 @@ export function sendDueAcks(step: Step): void {
     const { ackDueMs, isLost, unanswered } = state.peers.get(name) ?? unknownPeer
     if (ackDueMs === Number.POSITIVE_INFINITY) continue
     // What it sends when it is back is acknowledged again.
-    if (isLost || unanswered > 2) editPeer(step, name).ackDueMs = Number.POSITIVE_INFINITY
+    if (isLost || unanswered > 2) cancelAck(editPeer(step, name))
     else if (ackDueMs <= step.nowMs) sendAck(step, editPeer(step, name))
     else {
       left.push(name)
@@ -57,12 +67,16 @@ export function sendDueAcks(step: Step): void {
   setAckTimer(step, nextMs)
 }
 
+function cancelAck(peer: PeerDraft): void {
+  peer.ackDueMs = peer.ackLatestMs = Number.POSITIVE_INFINITY
+}
+
 /** Tells a peer how much of its outbox was joined, and what is saved here. */
 export function sendAck(step: Step, peer: PeerDraft): void {
   const { session: by, saved, epoch } = step.state
   const { inbox, announcedSaved } = peer
   const session = inbox?.life ?? peer.out?.life
-  peer.ackDueMs = Number.POSITIVE_INFINITY
+  cancelAck(peer)
   if (session === undefined) return
   // Nothing is announced twice; the next hello has all of it, should that message be lost. Only members are counted.
   const news = announcedSaved !== saved && isMember(step) ? newerThan(saved, announcedSaved) : emptyReplicaMap<number>()

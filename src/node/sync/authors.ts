@@ -3,6 +3,7 @@
  */
 import { type CausalContext, versionOf } from '../../core/clock/causal-context'
 import { replicaIdParts } from '../../core/clock/replica-id'
+import { getOf, setOf } from '../../core/clock/replica-map'
 import { versionLeq } from '../../core/clock/version-vector'
 import { scheduleAckAt } from './acks'
 import type { Step } from './extensions'
@@ -30,14 +31,22 @@ function isAllSaved({ state }: Step): boolean {
   return versionLeq(versionOf(state.replica.seen), state.saved)
 }
 
+function mayWait({ state }: Step, name: string): boolean {
+  const { id, seen } = state.replica
+  const role = state.peers.get(name)?.role
+  const made = role === 'client' ? getOf(versionOf(seen), id) : undefined
+  return role === 'server' || !versionLeq(versionOf(seen), made ? setOf(state.saved, id, made) : state.saved)
+}
+
 /**
  * Adds the sender and the writers of some changes. A writer may have moved here from the server that forwards its changes.
  * Without changes, it adds the receiver of a handshake, which may have been the first to have what is not saved here yet.
+ * No client was the first to have this node's own changes.
  */
 export function addAuthors(step: Step, name: string, seen?: CausalContext): void {
   const { state } = step
   const { authors, peers } = state
-  if (!isMember(step) || (seen === undefined && isAllSaved(step) && !isServer(step, name))) return
+  if (!isMember(step) || (seen === undefined && !mayWait(step, name))) return
   const names = [name, ...(seen?.ids ?? none).map(id => replicaIdParts(id).name)]
   const more = names.filter(each => peers.has(each) && !authors.includes(each))
   if (more.length > 0) state.authors = [...authors, ...more]

@@ -21,12 +21,16 @@ import type { Peer } from './sync-state'
 /** With more deltas than this, each peer gets its own message. */
 const entriesMax = 64
 
-/** Sends one message to all peers that are in step or can rejoin, if it is due. Without such peers it only advances the shared position. */
-export function broadcast(step: Step, isBatch: boolean): void {
+/**
+ * Sends one message to all peers that are in step or can rejoin, if it is due. Without such peers it only advances the shared position.
+ * Returns the peers that it has not served.
+ */
+export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   const { state, nowMs } = step
   const { outbox, session, shared } = state
   const end = outboxEnd(outbox)
-  if (shared.next >= end || !(isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(step)))) return
+  if (shared.next >= end || !(isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(step))))
+    return state.peers.keys()
   const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
   const entries = isKept ? [...logItems(outbox.entries, shared.next - outboxFirst(outbox))] : []
   // It is made for the first peer that is to get it: a client has nobody to forward to.
@@ -38,6 +42,7 @@ export function broadcast(step: Step, isBatch: boolean): void {
   const builder = {}
   const to: string[] = []
   const lives: SyncSession[] = []
+  const others: string[] = []
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     const { out } = peer
@@ -46,16 +51,20 @@ export function broadcast(step: Step, isBatch: boolean): void {
       if (!out.isInStep) (editPeer(step, name, builder) as Receiver).out.isInStep = true
       to.push(name)
       lives.push(out.life)
-    } else if (out.isInStep) detach(step, name, builder)
+    } else {
+      if (out.isInStep) detach(step, name, builder)
+      others.push(name)
+    }
   }
   if (load?.bytes === undefined || to.length === 0) {
-    state.shared = { next: end, flights: [], first: end, sentMs: shared.sentMs }
-    return
+    skipToEnd(step)
+    return others
   }
   const { flight, bytes, brief } = load
   const message = { kind: 'changes', session, from: shared.next, upTo: end, bytes, brief, isPatient: true } as const
   state.shared = withBroadcast(shared, { ...flight, sentMs: nowMs }, step.options.windowBytes)
   step.effects.push({ kind: 'broadcast', to, lives, message })
+  return others
 }
 
 /** A reader that has nothing. */
@@ -68,6 +77,26 @@ function isInStep(step: Step, peer: Peer, out: OutStream): boolean {
   if (peer.transfer !== undefined) return false
   if (out.next !== shared.next || out.at !== shared.next || out.isStopped || out.isSlow || out.retries > 0) return false
   return out.next >= out.singlyUpTo && !isByWriter(step, peer) && !isFarBehind(step, peer, out)
+}
+
+/** Lets a client rejoin with its acknowledgement. Otherwise the next change would wait until a thousand clients are copied. */
+export function rejoin(step: Step, peer: Receiver): void {
+  const { options, state } = step
+  if (!options.isReliable || peer.role !== 'client') return
+  // Changes that were made without clients have not moved the shared position.
+  if (state.shared.next < peer.out.next && !hasPeerInStep(step)) skipToEnd(step)
+  if (isInStep(step, peer, peer.out)) peer.out.isInStep = true
+}
+
+function hasPeerInStep({ state: { peers } }: Step): boolean {
+  for (const name of peers.keys()) if (peers.get(name)?.out?.isInStep) return true
+  return false
+}
+
+/** Moves the shared position to the end of the outbox. No peer may be in step. */
+function skipToEnd({ state }: Step): void {
+  const end = outboxEnd(state.outbox)
+  state.shared = { next: end, flights: [], first: end, sentMs: state.shared.sentMs }
 }
 
 function lacksAll(name: string, { seen }: Peer, entries: readonly OutboxEntry<AnyCrdt>[]): boolean {
@@ -123,7 +152,8 @@ export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared
 }
 
 /** Applies an acknowledgement that leaves its sender in step. Returns false for any other. */
-export function receiveSharedAck(step: Step, { name, out, transfer }: Peer, ack: MessageOf<'ack'>): boolean {
+export function receiveSharedAck(step: Step, known: Peer, ack: MessageOf<'ack'>): boolean {
+  const { name, out, transfer } = known
   const { session, shared, snapshot } = step.state
   const { upTo } = ack
   if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0) return false
@@ -131,8 +161,8 @@ export function receiveSharedAck(step: Step, { name, out, transfer }: Peer, ack:
   // What was sent to all was all there was. Older messages are not kept.
   const flight = shared.flights.findLast(each => each.upTo <= upTo)
   if (flight === undefined || upTo > shared.next) return false
-  const peer = activePeer(step, name) as Receiver
-  peer.seen = joinContexts(seenWith(peer.seen, peer.out, upTo), flight.after)
+  const peer = activePeer(step, name, known) as Receiver
+  peer.seen = seenWith(joinContexts(flight.after, peer.seen), peer.out, upTo)
   acknowledge(peer.out, upTo, step.nowMs)
   return true
 }

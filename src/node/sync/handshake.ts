@@ -12,21 +12,16 @@ import { type Peer, unknownPeer } from './sync-state'
 
 type Hello = MessageOf<'hello'>
 
-/** Sends `hello` to a peer. The last one to an unknown session is reused if it is equal. */
+/** Sends `hello` to a peer. */
 export function sendHandshake(step: Step, name: string): void {
   const { state } = step
-  const { session, saved, epoch, hello } = state
-  const { seen } = state.replica
+  const { session, saved, epoch, replica } = state
   const peer = editPeer(step, name)
-  const heard = peer.out?.life
-  const isSame = heard === undefined && hello?.seen === seen && hello.saved === saved && hello.epoch === epoch
-  const message: Hello = isSame ? hello : { kind: 'hello', session, heard, seen, saved, epoch }
-  if (heard === undefined) state.hello = message
   peer.helloMs = step.nowMs
   peer.unanswered++
   peer.announcedSaved = saved
   step.sending?.addAuthors(step, name)
-  send(step, name, message)
+  send(step, name, { kind: 'hello', session, heard: peer.out?.life, seen: replica.seen, saved, epoch })
 }
 
 /** Records a peer's session and version, and sends it what it lacks. */

@@ -1,9 +1,11 @@
 /**
  * Makes the content of a message from the outbox, for one peer or for a broadcast.
  */
+import { memoByIdentity } from '../../core/base/memo'
+import type { AnyCrdt } from '../../types/contract'
 import { type Brief, briefOf } from './brief'
 import type { Step } from './extensions'
-import { outboxEnd, outboxInterval, type Reader } from './outbox'
+import { type Interval, outboxEnd, outboxInterval, type Reader } from './outbox'
 import type { Flight } from './stream'
 import type { Peer } from './sync-state'
 import type { Lacking } from './transfer'
@@ -27,6 +29,11 @@ export function isByWriter({ options }: Step, { role }: Peer): boolean {
   return role === 'server' || (role === undefined && options.judge === undefined)
 }
 
+/** Peers that get the same interval share its short form. */
+const briefIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity(({ delta }: Interval<AnyCrdt>) => briefOf(type, delta)),
+)
+
 /** Encodes what a reader lacks from a position on. */
 export function payloadOf(
   { options, state }: Step,
@@ -48,5 +55,5 @@ export function payloadOf(
     seen,
     after: upTo === outboxEnd(outbox) ? state.replica.seen : seen,
   }
-  return { flight, bytes, brief: isReliable ? briefOf(type, delta) : undefined, delta, isWhole }
+  return { flight, bytes, brief: isReliable ? briefIn(type)(interval) : undefined, delta, isWhole }
 }

@@ -1,6 +1,7 @@
 /**
  * The `tick` timer, which sends heartbeats and resends what was not acknowledged.
  */
+import { quietMs } from './acks'
 import { detach, waitingSince } from './broadcast'
 import type { Receiver, Step } from './extensions'
 import { sendHandshake } from './handshake'
@@ -77,11 +78,17 @@ function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
   return helloMs + waitMs
 }
 
-function retryDue({ options: { retryMs }, state }: Step, { out }: Peer): number {
-  if (out?.isInStep === true) return (waitingSince(out, state.shared) ?? Number.POSITIVE_INFINITY) + retryMs
+function retryDue({ options: { retryMs, ackMs, isReliable }, state: { shared } }: Step, { out, role }: Peer): number {
+  // A client postpones its acknowledgement while more changes arrive.
+  const lateMs = isReliable && role === 'client' ? Math.max(0, ackMs - quietMs) : 0
+  if (out?.isInStep === true) {
+    const sinceMs = waitingSince(out, shared) ?? Number.POSITIVE_INFINITY
+    return Math.max(sinceMs, Math.min(sinceMs + lateMs, shared.sentMs)) + retryMs
+  }
   // What a slow connection holds is not sent again.
   if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
-  return out.sinceMs + retryMs * doubled(out.retries)
+  const { sinceMs, sentMs, retries } = out
+  return Math.max(sinceMs, Math.min(sinceMs + lateMs, sentMs)) + retryMs * doubled(retries)
 }
 
 function doubled(times: number): number {

@@ -16,9 +16,8 @@ import type { Peer, SyncState } from './sync-state'
 export function sendToAll(step: Step, isBatch: boolean): void {
   const { state } = step
   if (isAllSent(state)) return
-  if (step.options.isReliable) broadcast(step, isBatch)
   let hasMore = false
-  for (const name of state.peers.keys()) {
+  for (const name of step.options.isReliable ? broadcast(step, isBatch) : state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     if (!isBehind(state, peer)) continue
     if (peer.out?.isInStep) hasMore = true

@@ -8,7 +8,7 @@ import { emptyContext } from '../../core/clock/causal-context'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { addAuthors, announceSaved } from './authors'
-import { detach, receiveSharedAck } from './broadcast'
+import { detach, receiveSharedAck, rejoin } from './broadcast'
 import type { EventOf, Receiver, SendingExtension, Step } from './extensions'
 import { placesOf } from './leaf-fields'
 import { emptyOutbox, outboxEnd, outboxFirst, outboxPosition, outboxPush } from './outbox'
@@ -65,6 +65,7 @@ export const sending: SendingExtension = {
     advance(step, peer, upTo)
     releaseSnapshot(step, peer.name)
     sendOrBatch(step, peer.name)
+    rejoin(step, peer)
   },
   isVague,
   addAuthors,

@@ -17,13 +17,13 @@ import { type Peer, type SyncState, unknownPeer } from './sync-state'
 // The copies are written out, since a spread takes ten times as long and has a hidden class of its own.
 
 export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
-  const { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, hello, snapshot } = state // biome-ignore format: one line
-  return { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, hello, snapshot } // biome-ignore format: one line
+  const { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, snapshot } = state // biome-ignore format: one line
+  return { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, snapshot } // biome-ignore format: one line
 }
 
 function copyPeer(name: string, peer: Peer): PeerDraft {
-  const { seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } = peer // biome-ignore format: one line
-  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs } // biome-ignore format: one line
+  const { seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } = peer // biome-ignore format: one line
+  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } // biome-ignore format: one line
 }
 
 /** Returns the stream to a session. By default, nothing was sent to it yet. */
@@ -32,9 +32,9 @@ export function copyStream(life: SyncSession, from: Partial<OutStream> = {}): Dr
   return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
 }
 
-/** Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. */
-export function editPeer({ state, before }: Step, name: string, builder?: object): PeerDraft {
-  const known = state.peers.get(name)
+/** Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. `known` saves a lookup. */
+export function editPeer(step: Step, name: string, builder?: object, known = step.state.peers.get(name)): PeerDraft {
+  const { state, before } = step
   if (state.peers !== before.peers && known !== undefined && known !== before.peers.get(name)) return known
   const peer = copyPeer(name, known ?? unknownPeer)
   state.peers = state.peers.with(name, peer, builder)
@@ -42,8 +42,8 @@ export function editPeer({ state, before }: Step, name: string, builder?: object
 }
 
 /** The same for a peer whose message has just arrived. */
-export function activePeer(step: Step, name: string): PeerDraft {
-  const peer = editPeer(step, name)
+export function activePeer(step: Step, name: string, known?: Peer): PeerDraft {
+  const peer = editPeer(step, name, undefined, known)
   peer.heardMs = step.nowMs
   peer.unanswered = 0
   peer.isLost = false

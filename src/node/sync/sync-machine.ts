@@ -12,7 +12,7 @@ import { joinVersions } from '../../core/clock/version-vector'
 import { orderedMap } from '../../core/collections/ordered-map'
 import { replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { sendDueAcks } from './acks'
+import { quietMs, sendDueAcks } from './acks'
 import { record } from './apply-delta'
 import type { EventOf, Settings, Step, SyncExtensions } from './extensions'
 import { receiveAck, receiveHandshake, sendHandshake } from './handshake'
@@ -29,13 +29,13 @@ export function syncMachine<T extends AnyCrdt>(
   given: SyncOptions<T>,
   extensions: SyncExtensions,
 ): SyncMachine<T, SyncView<T>> {
-  const { isReliable = false } = given
+  const { isReliable = false, retryMs = isReliable ? 5000 : 500 } = given
   const options = {
     isReliable,
     batchMs: 5,
     heartbeatMs: isReliable ? Number.POSITIVE_INFINITY : 1000,
-    retryMs: isReliable ? 5000 : 500,
-    ackMs: 1500,
+    retryMs,
+    ackMs: Math.min(4000, Math.max(quietMs, 0.8 * retryMs)),
     outboxMax: 1024,
     windowBytes: 1_048_576,
     messageBytes: messageBytesDefault,
@@ -56,7 +56,10 @@ export function syncMachine<T extends AnyCrdt>(
       if (last.session === 0 && event.kind !== 'start') return { state: last, effects: [] }
       const before = event.kind === 'start' ? initial : last
       const mayLoad = event.kind === 'timer' && event.timer === 'batch'
-      const isSending = before.isSending || extensions.isLoaded('sending') || (mayLoad && needsSending(options, before))
+      const isSending =
+        before.isSending ||
+        (mayLoad && needsSending(options, before)) ||
+        ((!isReliable || startsSending(event)) && extensions.isLoaded('sending'))
       const sending = isSending ? extensions.sending() : undefined
       const state = copyState(before)
       const step: Step = { options, extensions, sending, event, nowMs: event.monotonicMs, before, state, effects: [] }
@@ -65,7 +68,8 @@ export function syncMachine<T extends AnyCrdt>(
       // An unused machine starts the handshakes that it left out, once it has its first data.
       if (startsUnused && isUnused(options, last) && !isUnused(options, state))
         for (const [name, { out }] of state.peers) if (out === undefined) sendHandshake(step, name)
-      if (sending === undefined && needsSending(options, state)) scheduleBatch(step)
+      const isAck = event.kind === 'timer' && event.timer === 'saved'
+      if (sending === undefined && !isAck && needsSending(options, state)) scheduleBatch(step)
       // A message that counts is recorded with its sender.
       const isDropped = event.kind === 'message' && state.peers === last.peers && state.isSending === last.isSending
       return { state: isDropped && step.effects.length === 0 ? last : state, effects: step.effects }
@@ -100,9 +104,13 @@ function unstarted({ type, outboxMax }: Settings): SyncState<AnyCrdt> {
     authorsBefore: none,
     isWarming: false,
     tickMs: Number.POSITIVE_INFINITY,
-    hello: undefined,
     snapshot: undefined,
   }
+}
+
+/** Returns true for an event after which a machine is likely to send: a change, or a connection of any but a plain client. */
+function startsSending(event: SyncEvent<AnyCrdt>): boolean {
+  return event.kind === 'connected' ? !event.isOnlySource : event.kind === 'made' && countReplicas(event.delta.seen) > 0
 }
 
 /** Returns true if a peer lacks changes, needs heartbeats, or may wait to learn what this member has saved. */
@@ -181,9 +189,11 @@ function onMembers(step: Step, { members, epoch }: EventOf<'members' | 'start'>)
   state.epoch = epoch
   setRow(step, state.self, epoch, state.saved)
   if (isUnused(options, state)) return
-  // A peer that is not connected gets its handshake when it connects.
+  // A peer that is not connected gets its handshake when it connects. A server counts only what members have saved.
+  const isDue = (name: string): boolean =>
+    isReachable(state, name) && (isMember(step) || state.peers.get(name)?.role !== 'server')
   const known = [...state.peers.keys()]
-  const names = options.isReliable ? known.filter(name => isReachable(state, name)) : new Set([...members, ...known])
+  const names = options.isReliable ? known.filter(isDue) : new Set([...members, ...known])
   for (const name of names) if (name !== state.self) sendHandshake(step, name)
 }
 

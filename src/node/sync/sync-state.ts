@@ -12,7 +12,7 @@ import type { Outbox } from './outbox'
 import type { Barred, Copied } from './rejection'
 import type { OutStream, SharedStream } from './stream'
 import type { PeerKnowledge, SyncView } from './sync'
-import type { MessageOf, SyncSession } from './sync-message'
+import type { SyncSession } from './sync-message'
 import type { IncomingTransfer, LastTransfer, Query, Snapshot, Transfer } from './transfer'
 
 /** The knowledge about a peer, and the streams to and from it. */
@@ -38,6 +38,8 @@ export interface Peer extends PeerKnowledge {
   readonly readsNames: boolean
   /** The time of the next acknowledgement; infinite if none is pending. */
   readonly ackDueMs: number
+  /** Further changes postpone it, but not beyond this time. */
+  readonly ackLatestMs: number
 }
 
 /** The whole state. `session` is 0 before the start. */
@@ -71,8 +73,6 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   readonly isWarming: boolean
   /** When the timer for heartbeats and retries runs out, at the latest when the first of them is due. */
   readonly tickMs: number
-  /** The last `hello` to an unknown peer, kept for reuse. */
-  readonly hello: MessageOf<'hello'> | undefined
   /** The snapshot for empty clients, while one of them needs it. */
   readonly snapshot: Snapshot<T> | undefined
 }
@@ -103,4 +103,5 @@ export const unknownPeer: Peer = {
   query: undefined,
   isLost: false,
   ackDueMs: Number.POSITIVE_INFINITY,
+  ackLatestMs: Number.POSITIVE_INFINITY,
 }

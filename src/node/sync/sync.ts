@@ -39,7 +39,10 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly heartbeatMs?: number
   /** The time before an unacknowledged message is resent, in milliseconds. Default: 500, or 5,000 on reliable connections. */
   readonly retryMs?: number
-  /** The time a client may delay an acknowledgement on a reliable connection, in milliseconds. Default: 1,500. */
+  /**
+   * The time a client may delay an acknowledgement on a reliable connection, in milliseconds. It waits at most 1,500 after the last change.
+   * Default: 4,000, or less to stay below `retryMs`.
+   */
   readonly ackMs?: number
   /** The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024. */
   readonly outboxMax?: number
@@ -102,7 +105,13 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
     /** Reports the changes that are now on disk. */
     | { readonly kind: 'saved'; readonly seen: CausalContext }
     /** Reports that a peer connected or disconnected. These events are optional. */
-    | { readonly kind: 'connected'; readonly peer: string; readonly role?: PeerRole | undefined }
+    | {
+        readonly kind: 'connected'
+        readonly peer: string
+        readonly role?: PeerRole | undefined
+        /** True if this machine will only receive from the peer, so that it need not keep recent deltas for it. */
+        readonly isOnlySource?: boolean
+      }
     | { readonly kind: 'disconnected'; readonly peer: string }
     /** Reports backpressure. A slow peer receives nothing until its connection has drained, and then one merged delta. */
     | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }

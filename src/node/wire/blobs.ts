@@ -5,7 +5,7 @@
  */
 
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
-import { concatBytes } from '../../core/codec/byte-values'
+import { concatBytes, partOfBytes } from '../../core/codec/byte-values'
 import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
 import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
@@ -23,7 +23,7 @@ export interface BlobWriter {
 /** Reads a head, and what is behind it. */
 export interface BlobReader {
   readonly head: ByteReader
-  /** A view into the bytes that are read. */
+  /** It may be a view into the bytes that are read. */
   blob(): Uint8Array
 }
 
@@ -39,10 +39,9 @@ export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
     },
     blobs: bytes => blobs.push(bytes),
   })
-  const body = head.done()
   const length = byteWriter()
-  length.uint(body.length)
-  return concatBytes([length.done(), body, ...blobs])
+  length.uint(head.offset())
+  return concatBytes([length.done(), head.done(), ...blobs])
 }
 
 /** Reads all of it, or throws a `DecodeError`. */
@@ -59,7 +58,7 @@ export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from:
         const from = at
         at += head.uint()
         if (at > bytes.length) head.refuse(`${at - from} bytes behind the head`, bytes.length - from, 'truncated')
-        return bytes.subarray(from, at)
+        return partOfBytes(bytes, from, at)
       },
     })
     if (head.offset() < start + size || at < bytes.length)

@@ -14,6 +14,7 @@
 import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
 import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
 import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
+import { partOfBytes } from '../../core/codec/byte-values'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
 import { type Limits, sizeMaxDefault } from '../../core/codec/format'
@@ -261,8 +262,7 @@ function sharedBytes(brief: Uint8Array, before: Uint8Array): number {
 function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
   const start = stateStart(brief)
   const left = new Uint8Array(brief.length - shared)
-  left.set(brief.subarray(0, start))
-  left.set(brief.subarray(start + shared), start)
+  for (let i = 0; i < left.length; i++) left[i] = brief[i < start ? i : i + shared] as number
   return left
 }
 
@@ -290,6 +290,8 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
   const isNew = isOther(said, by, session)
   const isSaved = countReplicas(saved) > 0
   const head = byteWriter()
+  head.uint(0)
+  head.uint((of === 'causal' ? isCausal : 0) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0))
   if (isNew) {
     head.uint(by)
     head.uint(session)
@@ -299,8 +301,7 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
     head.uint(epoch)
     writeVector(head, saved)
   }
-  const flags = (of === 'causal' ? isCausal : 0) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0)
-  return withFlags(flags, head.done(), nothing)
+  return head.done()
 }
 
 function readLives(said: Said, flags: number, reader: ByteReader): void {
@@ -316,19 +317,18 @@ function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: Byt
   if (upTo < from) reader.refuse(`a position from ${from} on`, upTo)
   said.upTo = upTo
   said.table = undefined
-  if ((flags & isBrief) === 0)
-    return { kind: 'changes', session, to, from, upTo, bytes: bytes.subarray(reader.offset()), isPatient: true }
+  const left = (): Uint8Array => partOfBytes(bytes, reader.offset())
+  if ((flags & isBrief) === 0) return { kind: 'changes', session, to, from, upTo, bytes: left(), isPatient: true }
   if ((flags & hasWriter) !== 0) {
     const id = reader.value()
     said.writer = typeof id === 'string' && isReplicaId(id) ? id : reader.refuse('a replica id', id)
   }
   const writer = said.writer ?? reader.refuse('a writer', undefined)
   const shared = (flags & isAck) === 0 ? 0 : reader.uint()
-  const left = bytes.subarray(reader.offset())
   const whole =
     shared === 0
-      ? left
-      : (withShared(left, shared, said.brief) ?? reader.refuse('a prefix of the previous change', shared))
+      ? left()
+      : (withShared(left(), shared, said.brief) ?? reader.refuse('a prefix of the previous change', shared))
   said.brief = remembered(whole)
   const brief = { writer, bytes: whole }
   return { kind: 'changes', session, to, from, upTo, bytes: nothing, brief, isPatient: true }

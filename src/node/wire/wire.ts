@@ -47,6 +47,8 @@ const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['retired'],
 ]
 
+const numberedNames: readonly string[] = /* @__PURE__ */ numbered.map(known => known[0])
+
 /** The last number is followed by the name of a part, so a new part needs no number. Nodes that lack the part skip the message. */
 const byName = kindsMax - 1
 
@@ -122,7 +124,7 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
 function readPartName(from: BlobReader): string {
   try {
     const name = readText(from)
-    return name !== 'strong' && numbered.some(([known]) => known === name) ? '' : name
+    return name !== 'strong' && numberedNames.includes(name) ? '' : name
   } catch (error) {
     if (error instanceof DecodeError) return ''
     throw error
@@ -134,7 +136,8 @@ function writeNumber({ head }: BlobWriter, number: number): void {
 }
 
 function writeKind(to: BlobWriter, name: string, kind?: unknown): BlobWriter {
-  const at = numbered.findIndex(known => known[0] === name && (known[1] ?? kind) === kind)
+  let at = numberedNames.indexOf(name)
+  while (at >= 0 && (numbered[at]?.[1] ?? kind) !== kind) at = numberedNames.indexOf(name, at + 1)
   writeNumber(to, at < 0 ? byName : 2 * syncKinds.length + at)
   if (at < 0) writeText(to, name)
   return to

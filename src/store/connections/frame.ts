@@ -5,6 +5,7 @@
  * of the number and the length, too, so that a frame lost, doubled, replayed, overtaken or cut is found without telling either. A message
  * that does not fit goes as `part` frames before its `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
  */
+import { partOfBytes } from '../../core/codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
 import { DecodeError } from '../../core/codec/decode-error'
 
@@ -35,6 +36,7 @@ export class FrameWriter {
   /** Returns the frames for one message, none longer than allowed, to be sent in this order. */
   frames(kind: FrameKind, body: Uint8Array = nothing): Uint8Array[] {
     const bodyMax = this.frameBytesMax - frameHeaderBytes
+    if (body.length <= bodyMax) return [frameOf(kind, this.#number++, body)]
     const frames: Uint8Array[] = []
     let start = 0
     for (; body.length - start > bodyMax; start += bodyMax)
@@ -82,7 +84,7 @@ export class FrameReader {
   take(frame: Uint8Array): Received | undefined {
     const kind = checkFrame(frame, this.#next, this.limits.frameBytesMax)
     this.#next = (this.#next + 1) >>> 0
-    const body = frame.subarray(frameHeaderBytes)
+    const body = partOfBytes(frame, frameHeaderBytes)
     const { messageBytesMax } = this.limits
     const length = this.#partsLength + body.length
     const isPart = kind === 'part'

@@ -1,7 +1,7 @@
 /**
- * What one side of a connection may do at the other, as it is sent and kept. Left out: who decides it, see `rules.ts`.
+ * The permissions of one side of a connection at the other, as they are sent and kept. `rules.ts` decides them.
  */
-import { byteReader } from '../../core/codec/byte-reader'
+import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
 import type { Json } from '../../core/codec/value'
@@ -74,13 +74,27 @@ export function encodeWelcome(grant: Grant | undefined, room?: string): Uint8Arr
   return writer.copy()
 }
 
-/** Returns the level of the release that sent a welcome, and the sender's room. Throws `DecodeError`. */
-export function senderOf(welcome: Uint8Array): readonly [level: number, room: string | undefined] {
-  const reader = byteReader(welcome, 0, welcome.length)
-  reader.value()
-  const level = reader.offset() < welcome.length ? reader.uint() : 0
-  return [level, reader.offset() < welcome.length ? checkedRoom(reader.value()) : undefined]
+/** The permissions in a welcome, and the level and the room of its sender. */
+interface Welcome {
+  readonly grant: Grant | undefined
+  readonly level: number
+  readonly room: string | undefined
 }
+
+/** Throws `DecodeError`. */
+export function decodeWelcome(bytes: Uint8Array): Welcome {
+  return readBody(bytes, reader => ({
+    grant: readGrant(reader),
+    level: reader.offset() < bytes.length ? reader.uint() : 0,
+    room: reader.offset() < bytes.length ? checkedRoom(reader.value()) : undefined,
+  }))
+}
+
+const lend = /* @__PURE__ */ readerLender()
+
+/** Reads the body of a frame with a reader that all connections share. */
+export const readBody = <Body>(bytes: Uint8Array, read: (reader: ByteReader) => Body): Body =>
+  lend(bytes, 0, bytes.length, {}, [], read)
 
 /** Room names are ASCII. This leaves space for a suffix, as the room of versions has. */
 export const roomLengthMax = 256
@@ -96,8 +110,10 @@ export function checkedRoom(name: unknown): string {
  *
  * @throws DecodeError when it is something else.
  */
-export function decodeGrant(bytes: Uint8Array): Grant | undefined {
-  const value = byteReader(bytes, 0, bytes.length).value()
+export const decodeGrant = (bytes: Uint8Array): Grant | undefined => readBody(bytes, readGrant)
+
+function readGrant(reader: ByteReader): Grant | undefined {
+  const value = reader.value()
   if (value === null) return undefined
   const { read, write, strong, members, forward } = value as unknown as Grant
   if (![read, write, strong].every(isFields))

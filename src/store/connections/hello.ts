@@ -3,10 +3,9 @@
  *
  * Everything in it is claimed, not proved: `authorize` decides whether to believe it.
  */
-import { byteReader } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import { DecodeError } from '../../core/codec/decode-error'
-import { checkedRoom } from './grant'
+import { checkedRoom, readBody } from './grant'
 
 /** The handshake that each peer sends first. `authorize` receives it. */
 export interface Hello {
@@ -54,19 +53,26 @@ export function encodeHello({ protocol, store, name, life, credentials, room }: 
 export function decodeHello(bytes: Uint8Array, protocol: number): RoomHello {
   if (bytes.length > helloBytesMax)
     throw new DecodeError('limit', 0, `a hello of at most ${helloBytesMax} bytes`, bytes.length)
-  const reader = byteReader(bytes, 0, bytes.length)
-  const theirs = reader.uint()
-  if (theirs !== protocol) throw new DecodeError('version', 0, `protocol ${protocol}`, theirs)
-  const [store, name, credentials] = ['store', 'name', 'credentials'].map(what => {
-    const at = reader.offset()
-    const text = reader.value()
-    if (typeof text !== 'string') throw new DecodeError('malformed', at, `text: the ${what}`, text)
-    if (what !== 'credentials' && (text === '' || text.length > nameLengthMax))
-      throw new DecodeError('limit', at, `a ${what} of 1 to ${nameLengthMax} units`, text.length)
-    return text
-  }) as [string, string, string]
-  const life = reader.uint()
-  const room = reader.offset() < bytes.length && { room: checkedRoom(reader.value()) }
-  if (reader.offset() < bytes.length) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
-  return { protocol, store, name, life, credentials, ...room }
+  return readBody(bytes, reader => {
+    const theirs = reader.uint()
+    if (theirs !== protocol) throw new DecodeError('version', 0, `protocol ${protocol}`, theirs)
+    const text = (what: string): string => {
+      const at = reader.offset()
+      const text = reader.value()
+      if (typeof text !== 'string') throw new DecodeError('malformed', at, `text: the ${what}`, text)
+      if (what !== 'credentials' && (text === '' || text.length > nameLengthMax))
+        throw new DecodeError('limit', at, `a ${what} of 1 to ${nameLengthMax} units`, text.length)
+      return text
+    }
+    const hello = {
+      protocol,
+      store: text('store'),
+      name: text('name'),
+      credentials: text('credentials'),
+      life: reader.uint(),
+    }
+    const room = reader.offset() < bytes.length && checkedRoom(reader.value())
+    if (reader.offset() < bytes.length) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
+    return room ? { ...hello, room } : hello
+  })
 }

@@ -10,9 +10,10 @@ import { DecodeError } from '../../core/codec/decode-error'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { type OwnRoom, otherRoom } from '../own-room'
+import { afterTurn, soon } from '../platform'
 import { Queue } from '../queue'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
-import { checkedRoom, decodeGrant, encodeWelcome, type Grant, roomLengthMax, senderOf } from './grant'
+import { checkedRoom, decodeGrant, decodeWelcome, encodeWelcome, type Grant, roomLengthMax } from './grant'
 import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import type { LinkEnd, LinkEvents, LinkedPeer } from './link-events'
 import type { LinksLimits } from './link-limits'
@@ -223,6 +224,7 @@ export class Link {
       this.write('welcome', encodeWelcome(given, this.#toldRoom))
       this.#resume('welcome')
     }
+    this.#cork()
     if (this.isIncoming) this.#sendHello(welcome)
     else welcome()
   }
@@ -274,6 +276,12 @@ export class Link {
     this.owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
   }
 
+  /** Each side of a handshake sends several frames in a row. They leave together, once the node has handled what arrived with this frame. */
+  #cork(): void {
+    const uncork = this.connection.cork?.()
+    if (uncork) soon(() => afterTurn(uncork))
+  }
+
   #forgetStranger(): void {
     this.stranger?.gone()
     this.stranger = undefined
@@ -301,11 +309,12 @@ export class Link {
     this.stage = 'admitting'
     const send = (credentials: string): void => {
       if (this.stage === 'closed') return
+      const { protocol, name, life } = setup.self
       const store = connection.storeName ?? setup.self.store
       // Tabs of earlier releases would refuse a room. A server that has announced one can read it.
       const room = connection.isIncoming === false ? setup.own?.room : undefined
       this.#helloMs = setup.timers.nowMs()
-      this.write('hello', encodeHello({ ...setup.self, store, credentials, room }))
+      this.write('hello', encodeHello({ protocol, store, name, life, credentials, room }))
       next()
     }
     const credentials = setup.credentials(connection)
@@ -371,8 +380,10 @@ export class Link {
     else if (kind === 'welcome' && this.knowsPermissions === undefined) {
       this.knowsPermissions = body.length > 0
       if (this.knowsPermissions) {
-        this.received = decodeGrant(body)
-        ;[this.level, this.#theirRoom] = senderOf(body)
+        const { grant, level, room } = decodeWelcome(body)
+        this.received = grant
+        this.level = level
+        this.#theirRoom = room
         const tables = this.connection.isIncoming === false ? 'once' : 'kept'
         this.codec = setup.codec(this.level >= 1, this.level >= 2 ? tables : undefined)
       }
@@ -410,6 +421,7 @@ export class Link {
     this.roundTripMs = this.setup.timers.nowMs() - this.#helloMs
     this.#cancelHandshake?.()
     this.#cancelHandshake = undefined
+    this.#cork()
     this.owner.opened(this)
   }
 }
