@@ -279,7 +279,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
     indexOfCursor: (cursor, options = {}) => indexOf(sequenceIn(options), cursor),
     draft(recipe) {
       checkFunction(`${place.label}.draft`, recipe)
-      const receipt = draftView(place.type, handle.value, recipe, (next, hints) =>
+      const receipt = draftView(handle.value, recipe, (next, hints) =>
         change(edit => reconcileField(edit, next, hints)),
       )
       return receipt ?? change(() => {})

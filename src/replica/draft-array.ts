@@ -1,40 +1,29 @@
 /**
  * The draft of an array: a piece table over the view. An edit costs O(pieces), whatever the length.
- *
- * Every item has a slot number. The items of the view have their index, and inserted items get the numbers after those.
  */
 
-import { indexOf, lazyArray } from '../core/collections/lazy-array'
-import type { Replacement } from '../types/sequences/myers'
+import { indexOf } from '../core/collections/lazy-array'
+import { countLeading } from '../core/collections/search'
+import type { Piece, PieceTable } from '../types/sequences/list/list-pieces'
 import {
   checkOpen,
   immerState,
+  type Methods,
   markModified,
   type Origin,
   type Part,
   partKey,
+  readOnly,
   resolveValues,
   sharedTraps,
 } from './draft-part'
 
 type Items = readonly unknown[]
 
-/** Items in consecutive slots, from the index `start` up to the next piece. */
-interface Piece {
-  start: number
-  readonly slot: number
-}
-
-interface ArrayPart extends Part<Items> {
+interface ArrayPart extends Part<Items>, PieceTable {
   readonly viewLength: number
   length: number
-  /** In order, and none is empty. The slots of the view ascend. */
-  pieces: Piece[]
   nextSlot: number
-  /** What was written to a slot, or the draft of its item. A new slot without a cell is a hole. */
-  readonly cells: Map<number, unknown>
-  /** The slots that the recipe has assigned to. */
-  readonly assigned: Set<number>
 }
 
 /** Makes the draft of an array. */
@@ -61,24 +50,12 @@ export function arrayPart(view: Items, { session, parent, key }: Origin): Part {
 
 /** Returns how many pieces start before `index`. */
 function piecesBefore({ pieces }: ArrayPart, index: number): number {
-  let low = 0
-  for (let high = pieces.length; low < high; ) {
-    const middle = (low + high) >> 1
-    if ((pieces[middle] as Piece).start < index) low = middle + 1
-    else high = middle
-  }
-  return low
+  return countLeading(pieces, ({ start }) => start < index)
 }
 
 function slotAt(part: ArrayPart, index: number): number {
   const { start, slot } = part.pieces[piecesBefore(part, index + 1) - 1] as Piece
   return slot + index - start
-}
-
-function hasIndex(part: ArrayPart, index: number): boolean {
-  if (index >= part.length) return false
-  const slot = slotAt(part, index)
-  return slot < part.viewLength || part.cells.has(slot)
 }
 
 /** Returns the item at an index without making a draft of it. */
@@ -102,16 +79,17 @@ function read(part: ArrayPart, index: number): unknown {
 
 function write(part: ArrayPart, index: number, value: unknown): void {
   if (index >= part.length) replace(part, part.length, 0, index + 1 - part.length)
-  else if (hasIndex(part, index) && Object.is(peek(part, index), value)) return
+  else if (Object.is(peek(part, index), value)) return
+  markModified(part)
   const slot = slotAt(part, index)
   part.cells.set(slot, value)
   part.assigned.add(slot)
-  markModified(part)
 }
 
-/** Replaces `removed` items from `index` on with `added` holes. */
+/** Replaces `removed` items from `index` on with `added` undefined ones. */
 function replace(part: ArrayPart, index: number, removed: number, added: number): void {
   if (removed + added === 0) return
+  markModified(part)
   const { pieces, nextSlot } = part
   const end = index + removed
   const fresh: Piece[] = []
@@ -124,7 +102,6 @@ function replace(part: ArrayPart, index: number, removed: number, added: number)
   pieces.splice(first, after - first, ...fresh)
   part.nextSlot += added
   part.length += added - removed
-  markModified(part)
 }
 
 function splice(part: ArrayPart, index: number, count: number, items: Items): unknown[] {
@@ -159,107 +136,63 @@ const shifting: Readonly<Record<string, (part: ArrayPart, args: Items) => unknow
 /** An array up to this length is cheaper to copy than to read through a proxy. */
 const copiedMax = 32
 
-const methods: ProxyHandler<object> & Pick<Part, 'finish' | 'ranges'> & ThisType<ArrayPart> =
-  /* @__PURE__ */ Object.assign(/* @__PURE__ */ Object.create(sharedTraps), {
-    get(_, key) {
-      if (key === partKey) return this
-      checkOpen(this)
-      if (key === 'length') return this.length
-      if (key === immerState) return this.session.stateForImmer(this)
-      const index = indexIn(key)
-      if (index >= 0) return index < this.length ? read(this, index) : undefined
-      const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
-      return method ? (...args: Items) => method(this, args) : Reflect.get(Array.prototype, key, this.draft)
-    },
-    set(_, key, value) {
-      checkOpen(this)
-      const index = indexIn(key)
-      if (index >= 0) write(this, index, value)
-      else if (key === 'length') {
-        const length = Number(value)
-        if (length !== length >>> 0) throw new RangeError('Invalid array length')
-        const kept = Math.min(length, this.length)
-        replace(this, kept, this.length - kept, length - kept)
-      }
-      // As in any array, a number that is no index, such as -1, makes no item.
-      else return !Number.isNaN(Number.parseInt(String(key), 10))
-      return true
-    },
-    deleteProperty(_, key) {
-      return Reflect.set(this.draft, key, undefined)
-    },
-    has(_, key) {
-      checkOpen(this)
-      const index = indexIn(key)
-      return index < 0 ? key in Array.prototype : hasIndex(this, index)
-    },
-    ownKeys() {
-      checkOpen(this)
-      const indices = Array.from({ length: this.length }, (_, index) => index)
-      return [...indices.filter(index => hasIndex(this, index)).map(String), 'length']
-    },
-    getOwnPropertyDescriptor(_, key) {
-      checkOpen(this)
-      if (key === 'length') return { value: this.length, writable: true }
-      const index = indexIn(key)
-      if (index < 0 || !hasIndex(this, index)) return undefined
-      return { value: peek(this, index), writable: true, enumerable: true, configurable: true }
-    },
-    finish(resolve, later) {
-      const { length } = this
-      const at = (index: number): unknown => peek(this, index)
-      const copy: unknown[] = []
-      later(() => {
-        resolveValues(this.cells, resolve)
-        if (length <= copiedMax) for (let i = 0; i < length; i++) copy.push(at(i))
-      })
-      if (length <= copiedMax) return copy
-      return lazyArray({ length, at, chunks: visit => visit(Array.from({ length }, (_, i) => at(i))) })
-    },
-    ranges() {
-      const ranges = rangesOf(this, stretchMin)
-      // Moving the items around a stretch must not cost more than moving the stretch.
-      const moved = this.assigned.size > stretchMin ? countMoved(this, ranges) : 0
-      return moved > stretchMin ? rangesOf(this, moved) : ranges
-    },
-  } satisfies typeof methods)
+const methods: Methods<ArrayPart> = {
+  __proto__: sharedTraps,
+  get(_, key) {
+    if (key === partKey) return this
+    checkOpen(this)
+    if (key === 'length') return this.length
+    if (key === immerState) return this.session.stateForImmer?.(this)
+    const index = indexIn(key)
+    if (index >= 0) return index < this.length ? read(this, index) : undefined
+    const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
+    return method ? (...args: Items) => method(this, args) : Reflect.get(Array.prototype, key, this.draft)
+  },
+  set(_, key, value) {
+    checkOpen(this)
+    const index = indexIn(key)
+    if (index >= 0) write(this, index, value)
+    else if (key === 'length') {
+      const length = Number(value)
+      if (length !== length >>> 0) throw new RangeError('Invalid array length')
+      const kept = Math.min(length, this.length)
+      replace(this, kept, this.length - kept, length - kept)
+    }
+    // As in any array, a number that is no index, such as -1, makes no item.
+    else return !Number.isNaN(Number.parseInt(String(key), 10))
+    return true
+  },
+  deleteProperty(_, key) {
+    return Reflect.set(this.draft, key, undefined)
+  },
+  has(_, key) {
+    checkOpen(this)
+    const index = indexIn(key)
+    return index < 0 ? key in Array.prototype : index < this.length
+  },
+  ownKeys() {
+    checkOpen(this)
+    return [...Array.from({ length: this.length }, (_, index) => String(index)), 'length']
+  },
+  getOwnPropertyDescriptor(_, key) {
+    checkOpen(this)
+    if (key === 'length') return { value: this.length, writable: true }
+    const index = indexIn(key)
+    if (index < 0 || index >= this.length) return undefined
+    return { value: peek(this, index), writable: true, enumerable: true, configurable: true }
+  },
+  finish(resolve, later) {
+    const { view, length, pieces, cells } = this
+    const copy: unknown[] = []
+    const isCopied = length <= copiedMax
+    later(() => {
+      resolveValues(cells, resolve)
+      for (let i = 0; isCopied && i < length; i++) copy.push(peek(this, i))
+    })
+    return isCopied ? copy : Object.assign(arrayPart(view, readOnly()), { length, pieces, cells }).draft
+  },
+}
 
 function indexIn(key: string | symbol): number {
   return typeof key === 'string' ? indexOf(key) : -1
-}
-
-/** A shorter stretch of untouched items is compared by content, together with the edits around it. */
-const stretchMin = 16
-
-/** Returns the ranges between the untouched stretches of at least `least` items. */
-function rangesOf({ view, pieces, cells, length, viewLength }: ArrayPart, least: number): Replacement[] {
-  const touched = [...cells.keys()].filter(slot => cells.get(slot) !== view[slot]).sort((a, b) => a - b)
-  const ranges: Replacement[] = []
-  let [at, from, next] = [0, 0, 0]
-  const endRange = (slot: number, index: number): void => {
-    if (slot > at || index > from) ranges.push({ at, removed: slot - at, from, to: index })
-  }
-  pieces.forEach(({ start, slot }, i) => {
-    if (slot >= viewLength) return
-    const end = slot + (pieces[i + 1]?.start ?? length) - start
-    for (let first = slot; first < end; ) {
-      while ((touched[next] ?? end) < first) next++
-      const last = Math.min(touched[next] ?? end, end)
-      if (last - first >= least) {
-        endRange(first, start + first - slot)
-        at = last
-        from = start + last - slot
-      }
-      first = last + 1
-    }
-  })
-  endRange(viewLength, length)
-  return ranges
-}
-
-/** Counts the assigned items that the ranges held before. */
-function countMoved({ view, cells, assigned, session }: ArrayPart, ranges: readonly Replacement[]): number {
-  const old = new Set<unknown>()
-  for (const { at, removed } of ranges) for (let i = at; i < at + removed; i++) old.add(view[i])
-  return [...assigned].filter(slot => old.has(session.originOf(cells.get(slot)))).length
 }

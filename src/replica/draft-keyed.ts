@@ -4,18 +4,29 @@
  * A set is a map from each element to itself. Keys iterate in the order of the view, followed by those that were added.
  */
 
-import { once } from '../core/base/memo'
+import { memoByIdentity } from '../core/base/memo'
 import type { Scalar } from '../core/collections/key'
-import { checkOpen, immerState, markModified, type Origin, type Part, partKey, resolveValues } from './draft-part'
+import {
+  checkOpen,
+  immerState,
+  markModified,
+  type Origin,
+  type Part,
+  partKey,
+  readOnly,
+  resolveValues,
+} from './draft-part'
 
 /** The view of a map or, without `get`, of a set. */
-export type KeyedView = Pick<ReadonlyMap<unknown, unknown>, 'has' | 'keys' | 'size'> & {
-  get?(key: unknown): unknown
+type KeyedView = Pick<ReadonlyMap<unknown, unknown>, 'has' | 'keys' | 'size'> & { get?(key: unknown): unknown }
+
+/** Whether a view is that of a map or set. No other view holds a function under this name. */
+export function isKeyedView(view: object): view is KeyedView {
+  return typeof (view as Partial<KeyedView>).has === 'function'
 }
 
-/** A view, and what differs from it. */
+/** What differs from the view. */
 interface Overlay {
-  readonly view: KeyedView
   /** What was written under a key, or the draft of its value. */
   readonly cells: Map<unknown, unknown>
   /** The keys of the view that were deleted, also if they were added again. */
@@ -25,39 +36,17 @@ interface Overlay {
 
 interface KeyedPart extends Part<KeyedView>, Overlay {}
 
-/** Whether a view is that of a map or set. No other view holds a function under this name. */
-export function isKeyedView(view: object): view is KeyedView {
-  return typeof (view as Partial<KeyedView>).has === 'function'
-}
-
 /** Makes the draft of a map or set. */
-export function keyedPart(view: KeyedView, { session, parent, key }: Origin): Part {
-  const part: KeyedPart = {
-    session,
-    view,
-    parent,
-    key,
-    draft: view,
-    isModified: false,
-    cells: new Map(),
-    removed: new Set(),
-    added: new Set(),
-    finish,
-    changed,
-  }
-  part.draft = collectionOf({ overlay: part, part, shown: same })
+export function keyedPart(view: KeyedView, { session, parent, key }: Origin, overlay?: Overlay): Part {
+  const { cells = new Map(), removed = new Set(), added = new Set() } = overlay ?? {}
+  const part = { session, view, parent, key, draft: {}, isModified: false, cells, removed, added, finish, changed }
+  part.draft = new (classOf(view.get ? Map : Set))(part)
   return part
-}
-
-/** Returns a read-only `Map` or `Set` with the content of a view, in O(1). `shown` converts the values of a map. */
-export function collectionOver(view: KeyedView, shown: (value: unknown) => unknown): object {
-  const overlay: Overlay = { view, cells: new Map(), removed: new Set(), added: new Set() }
-  return collectionOf({ overlay, part: undefined, shown: view.get ? shown : same })
 }
 
 function finish(this: KeyedPart, resolve: (value: unknown) => unknown, later: (task: () => void) => void): object {
   later(() => resolveValues(this.cells, resolve))
-  return collectionOf({ overlay: this, part: undefined, shown: same })
+  return keyedPart(this.view, readOnly(), this).draft
 }
 
 function changed(this: KeyedPart): readonly Scalar[] {
@@ -70,198 +59,133 @@ function changed(this: KeyedPart): readonly Scalar[] {
   return keys as Scalar[]
 }
 
-/** What is behind a collection. Without a part it is read-only. */
-interface Access {
-  readonly overlay: Overlay
-  readonly part: KeyedPart | undefined
-  readonly shown: (value: unknown) => unknown
-}
-
-function same(value: unknown): unknown {
-  return value
-}
-
 function valueIn(view: KeyedView, key: unknown): unknown {
   return view.get ? view.get(key) : key
 }
 
-function readable({ overlay, part }: Access): Overlay {
-  if (part) checkOpen(part)
-  return overlay
+function has(part: KeyedPart, key: unknown): boolean {
+  return part.cells.has(key) || (!part.removed.has(key) && part.view.has(key))
 }
 
-function writable({ part }: Access): KeyedPart {
-  if (part === undefined) throw new TypeError('This collection is frozen. Mutate the draft instead.')
-  checkOpen(part)
-  return part
+/** Returns the value of a key without making a draft of it. */
+function peek({ view, cells, removed }: KeyedPart, key: unknown): unknown {
+  return cells.has(key) || removed.has(key) ? cells.get(key) : valueIn(view, key)
 }
 
-function has(access: Access, key: unknown): boolean {
-  const { view, cells, removed } = readable(access)
-  return cells.has(key) || (!removed.has(key) && view.has(key))
-}
-
-function size(access: Access): number {
-  const { view, removed, added } = readable(access)
-  return view.size - removed.size + added.size
-}
-
-function get(access: Access, key: unknown): unknown {
-  const { view, cells, removed } = readable(access)
-  const { part, shown } = access
-  const isWritten = cells.has(key)
-  if (!isWritten && removed.has(key)) return undefined
-  const value = isWritten ? cells.get(key) : valueIn(view, key)
-  if (part === undefined || typeof value !== 'object') return shown(value)
-  const child = part.session.open(part, key, value, !isWritten ? value : view.has(key) && valueIn(view, key))
+function get(part: KeyedPart, key: unknown): unknown {
+  const { view, cells, session } = part
+  const value = peek(part, key)
+  if (typeof value !== 'object') return value
+  const child = session.open(part, key, value, cells.has(key) ? view.has(key) && valueIn(view, key) : value)
   if (child !== value) cells.set(key, child)
   return child
 }
 
-function set(access: Access, key: unknown, value: unknown): void {
-  const part = writable(access)
-  const { view, cells } = part
-  if (!has(access, key)) part.added.add(key)
-  else if (Object.is(cells.has(key) ? cells.get(key) : valueIn(view, key), value)) return
-  cells.set(key, value)
+function set(part: KeyedPart, key: unknown, value: unknown): void {
+  const isThere = has(part, key)
+  if (isThere && Object.is(peek(part, key), value)) return
   markModified(part)
-}
-
-function remove(access: Access, key: unknown): boolean {
-  const part = writable(access)
-  if (!has(access, key)) return false
-  if (!part.added.delete(key)) part.removed.add(key)
-  part.cells.delete(key)
-  markModified(part)
-  return true
-}
-
-function clear(access: Access): void {
-  writable(access)
-  for (const key of keysOf(access)) remove(access, key)
+  if (!isThere) part.added.add(key)
+  part.cells.set(key, value)
 }
 
 /** Like the iterator of a `Map`, it skips what is deleted meanwhile, and reaches what is added. */
-function* keysOf(access: Access): Generator<unknown, undefined> {
-  const { view, removed, added } = readable(access)
-  for (const key of view.keys()) if (!removed.has(key)) yield key
-  yield* added
+function* iterate(part: KeyedPart, itemOf: (key: unknown) => unknown): Generator<unknown, undefined> {
+  for (const key of part.view.keys()) if (!part.removed.has(key)) yield itemOf(key)
+  for (const key of part.added) yield itemOf(key)
 }
 
-function* mapped<Item>(access: Access, itemOf: (key: unknown) => Item): Generator<Item, undefined> {
-  for (const key of keysOf(access)) yield itemOf(key)
+/** Only the set of a custom type has elements that are objects. The draft of such an element stands for it. */
+function keyOf(part: KeyedPart, key: unknown): unknown {
+  const child = part.view.get ? undefined : (key as { [partKey]?: Part } | undefined)?.[partKey]
+  return child?.parent === part ? child.key : key
 }
 
-/** The key of an element of a set. Only a custom type has elements that are objects, and so have drafts. */
-function keyOf({ part }: Access, element: unknown): unknown {
-  const child = (element as { [partKey]?: Part } | null | undefined)?.[partKey]
-  return child !== undefined && child.parent === part ? child.key : element === 0 ? 0 : element
-}
-
-function collectionOf(access: Access): object {
-  const { DraftMap, DraftSet } = classes()
-  return access.overlay.view.get ? new DraftMap(access) : new DraftSet(access)
-}
-
-type Visit = (value: unknown, key: unknown, all: never) => void
-
-/** Made at first use, so that a bundler can drop them. */
-const classes = /* @__PURE__ */ once(() => {
-  const over = (Base: new () => object) =>
-    class extends Base {
-      readonly #access: Access
-      constructor(access: Access) {
-        super()
-        this.#access = access
-      }
-      get [accessKey](): Access {
-        return this.#access
-      }
-      get [partKey](): Part | undefined {
-        return this.#access.part
-      }
-      get [immerState](): object | undefined {
-        const { part } = this.#access
-        return part?.session.stateForImmer(part)
-      }
-      get size(): number {
-        return size(this.#access)
-      }
-      clear(): void {
-        clear(this.#access)
-      }
-      values(): Iterator<unknown> {
-        return mapped(this.#access, key => get(this.#access, key))
-      }
-      forEach(visit: Visit, self?: unknown): void {
-        for (const [key, value] of (this as unknown as Map<unknown, unknown>).entries())
-          visit.call(self, value, key, this as never)
-      }
+/** Returns the subclass of `Map` or of `Set`. They are made at first use, so that a bundler can drop them. */
+const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (part: KeyedPart) => object) => {
+  const isMap = Base === Map
+  class Draft extends Base {
+    readonly #part: KeyedPart
+    constructor(part: KeyedPart) {
+      super()
+      this.#part = part
     }
-
-  class DraftMap extends over(Map) {
+    get [partKey](): KeyedPart {
+      checkOpen(this.#part)
+      return this.#part
+    }
+    get [immerState](): object | undefined {
+      return this.#part.session.stateForImmer?.(this.#part)
+    }
+    get size(): number {
+      const { view, removed, added } = this[partKey]
+      return view.size - removed.size + added.size
+    }
     has(key: unknown): boolean {
-      return has(this[accessKey], key)
+      return has(this[partKey], keyOf(this.#part, key))
     }
-    get(key: unknown): unknown {
-      return get(this[accessKey], key)
+    delete(given: unknown): boolean {
+      const part = this[partKey]
+      const key = keyOf(part, given)
+      if (!has(part, key)) return false
+      markModified(part)
+      if (!part.added.delete(key)) part.removed.add(key)
+      part.cells.delete(key)
+      return true
     }
-    set(key: unknown, value: unknown): this {
-      set(this[accessKey], key, value)
-      return this
+    clear(): void {
+      for (const key of this.keys()) this.delete(key)
     }
-    delete(key: unknown): boolean {
-      return remove(this[accessKey], key)
+    keys(): Iterable<unknown> {
+      return isMap ? iterate(this[partKey], key => key) : this.values()
     }
-    getOrInsert(key: unknown, value: unknown): unknown {
-      return this.getOrInsertComputed(key, () => value)
+    values(): Iterable<unknown> {
+      return iterate(this[partKey], key => get(this[partKey], key))
     }
-    getOrInsertComputed(key: unknown, make: (key: unknown) => unknown): unknown {
-      if (!this.has(key)) this.set(key, make(key))
-      return this.get(key)
-    }
-    keys(): Iterator<unknown> {
-      return keysOf(this[accessKey])
-    }
-    entries(): Iterator<unknown> {
-      return mapped(this[accessKey], key => [key, this.get(key)])
-    }
-    [Symbol.iterator](): Iterator<unknown> {
-      return this.entries()
-    }
-  }
-
-  class DraftSet extends over(Set) {
-    has(element: unknown): boolean {
-      return has(this[accessKey], keyOf(this[accessKey], element))
-    }
-    add(element: unknown): this {
-      const key = keyOf(this[accessKey], element)
-      if (!has(this[accessKey], key)) set(this[accessKey], key, key)
-      return this
-    }
-    delete(element: unknown): boolean {
-      return remove(this[accessKey], keyOf(this[accessKey], element))
-    }
-    keys(): Iterator<unknown> {
-      return this.values()
-    }
-    entries(): Iterator<unknown> {
-      return mapped(this[accessKey], key => [get(this[accessKey], key), get(this[accessKey], key)])
-    }
-    [Symbol.iterator](): Iterator<unknown> {
-      return this.values()
-    }
-  }
-
-  // Newer engines have `union`, `isSubsetOf` and more, which read the engine's own storage. They get a true copy.
-  for (const name of Object.getOwnPropertyNames(Set.prototype))
-    if (/^(union|intersection|is[A-Z].*|.*ifference)$/.test(name))
-      Reflect.set(DraftSet.prototype, name, function (this: Set<unknown>, other: unknown): unknown {
-        return Reflect.apply(Reflect.get(Set.prototype, name), new Set(this), [other])
+    entries(): Iterable<unknown> {
+      return iterate(this[partKey], key => {
+        const value = get(this[partKey], key)
+        return [isMap ? key : value, value]
       })
+    }
+    [Symbol.iterator](): Iterable<unknown> {
+      return isMap ? this.entries() : this.values()
+    }
+    forEach(visit: (value: unknown, key: unknown, all: object) => void, self?: unknown): void {
+      for (const [key, value] of this.entries() as Iterable<unknown[]>) visit.call(self, value, key, this)
+    }
+  }
 
-  return { DraftMap, DraftSet }
+  if (isMap)
+    return class extends Draft {
+      get(key: unknown): unknown {
+        return get(this[partKey], key)
+      }
+      set(key: unknown, value: unknown): this {
+        set(this[partKey], key, value)
+        return this
+      }
+      getOrInsert(key: unknown, value: unknown): unknown {
+        return this.getOrInsertComputed(key, () => value)
+      }
+      getOrInsertComputed(key: unknown, make: (key: unknown) => unknown): unknown {
+        if (!this.has(key)) this.set(key, make(key))
+        return this.get(key)
+      }
+    }
+
+  // The other methods of newer engines, such as `union`, read the engine's own storage. They get a true copy.
+  for (const name of Object.getOwnPropertyNames(Set.prototype))
+    if (!Object.hasOwn(Draft.prototype, name))
+      Reflect.set(Draft.prototype, name, function (this: Set<unknown>, other: Set<unknown>): unknown {
+        return (new Set(this) as unknown as Record<string, (other: unknown) => unknown>)[name]?.(other)
+      })
+  return class extends Draft {
+    add(element: unknown): this {
+      const key = keyOf(this[partKey], element)
+      // Like a true set, it holds -0 as 0.
+      if (!this.has(key)) set(this[partKey], key, key === 0 ? 0 : key)
+      return this
+    }
+  }
 })
-
-const accessKey: unique symbol = /* @__PURE__ */ Symbol('access')

@@ -1,7 +1,16 @@
 /** The draft of an object: a proxy over a shallow copy. O(fields). */
 
 import { sourceOf, withSource } from '../types/view-source'
-import { checkOpen, immerState, markModified, type Origin, type Part, partKey, sharedTraps } from './draft-part'
+import {
+  checkOpen,
+  immerState,
+  type Methods,
+  markModified,
+  type Origin,
+  type Part,
+  partKey,
+  sharedTraps,
+} from './draft-part'
 
 type Fields = Record<string | symbol, unknown>
 
@@ -29,58 +38,50 @@ function copyOf(part: ObjectPart): Fields {
   return prototype === Object.prototype ? part.copy : (Object.setPrototypeOf(part.copy, prototype) as Fields)
 }
 
-const methods: ProxyHandler<object> & Pick<Part, 'finish'> & ThisType<ObjectPart> = /* @__PURE__ */ Object.assign(
-  /* @__PURE__ */ Object.create(sharedTraps),
-  {
-    get(_, key) {
-      if (key === partKey) return this
-      const fields = latest(this)
-      if (key === immerState) return this.session.stateForImmer(this)
-      if (!Object.hasOwn(fields, key)) return Reflect.get(fields, key, this.draft)
-      const value = fields[key]
-      const child = this.session.open(this, key, value, this.view[key])
-      if (!Object.is(child, value)) copyOf(this)[key] = child
-      return child
-    },
-    set(_, key, value) {
-      const fields = latest(this)
-      if (Object.hasOwn(fields, key)) {
-        if (Object.is(fields[key], value)) return true
-        // Putting back what was read is no edit.
-        if (this.isModified || value !== this.view[key]) markModified(this)
-      } else if (hasSetter(fields, key)) return Reflect.set(fields, key, value, this.draft)
-      else markModified(this)
-      copyOf(this)[key] = value
-      return true
-    },
-    deleteProperty(_, key) {
-      if (Object.hasOwn(latest(this), key)) markModified(this)
-      return delete copyOf(this)[key]
-    },
-    has(_, key) {
-      return key in latest(this)
-    },
-    ownKeys() {
-      return Reflect.ownKeys(latest(this))
-    },
-    getOwnPropertyDescriptor(_, key) {
-      const fields = latest(this)
-      const own = Reflect.getOwnPropertyDescriptor(fields, key)
-      return own && { value: fields[key], writable: true, enumerable: own.enumerable === true, configurable: true }
-    },
-    finish(resolve, later) {
-      const copy = copyOf(this)
-      later(() => {
-        for (const key of Object.keys(copy)) if (copy[key] !== this.view[key]) copy[key] = resolve(copy[key])
-      })
-      // An edited record keeps the fields that it carries for other versions.
-      return withSource(copy, sourceOf(this.view))
-    },
-  } satisfies typeof methods,
-)
-
-function hasSetter(object: object | null, key: string | symbol): boolean {
-  if (object === null || !(key in object)) return false
-  const own = Reflect.getOwnPropertyDescriptor(object, key)
-  return own === undefined ? hasSetter(Reflect.getPrototypeOf(object), key) : own.set !== undefined
+const methods: Methods<ObjectPart> = {
+  __proto__: sharedTraps,
+  get(_, key) {
+    if (key === partKey) return this
+    const fields = latest(this)
+    if (key === immerState) return this.session.stateForImmer?.(this)
+    if (!Object.hasOwn(fields, key)) return Reflect.get(fields, key, this.draft)
+    const value = fields[key]
+    const child = this.session.open(this, key, value, this.view[key])
+    if (!Object.is(child, value)) copyOf(this)[key] = child
+    return child
+  },
+  set(_, key, value) {
+    const fields = latest(this)
+    if (Object.hasOwn(fields, key)) {
+      if (Object.is(fields[key], value)) return true
+      // Putting back what was read is no edit.
+      if (this.isModified || value !== this.view[key]) markModified(this)
+    } else if (key === '__proto__') return false
+    else markModified(this)
+    copyOf(this)[key] = value
+    return true
+  },
+  deleteProperty(_, key) {
+    if (Object.hasOwn(latest(this), key)) markModified(this)
+    return delete copyOf(this)[key]
+  },
+  has(_, key) {
+    return key in latest(this)
+  },
+  ownKeys() {
+    return Reflect.ownKeys(latest(this))
+  },
+  getOwnPropertyDescriptor(_, key) {
+    const fields = latest(this)
+    const own = Reflect.getOwnPropertyDescriptor(fields, key)
+    return own && { value: fields[key], writable: true, enumerable: own.enumerable === true, configurable: true }
+  },
+  finish(resolve, later) {
+    const copy = copyOf(this)
+    later(() => {
+      for (const key of Object.keys(copy)) if (copy[key] !== this.view[key]) copy[key] = resolve(copy[key])
+    })
+    // An edited record keeps the fields that it carries for other versions.
+    return withSource(copy, sourceOf(this.view))
+  },
 }

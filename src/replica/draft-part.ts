@@ -5,7 +5,6 @@
  */
 
 import type { Scalar } from '../core/collections/key'
-import type { Replacement } from '../types/sequences/myers'
 
 /** Immer knows its drafts by this property. */
 export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')
@@ -18,9 +17,8 @@ export interface Session {
   isOpen: boolean
   /** Returns what the recipe gets for `value`, which stands at `key` of a part, where the view has `own`. */
   open(parent: Part, key: unknown, value: unknown, own: unknown): unknown
-  /** Returns the view that a value was drafted from, or else the value. */
-  originOf(value: unknown): unknown
-  stateForImmer(part: Part): object
+  /** Absent in a session that is read-only. */
+  stateForImmer?(part: Part): object
 }
 
 /** The state of one draft. */
@@ -38,20 +36,24 @@ export interface Part<View = object> {
   finish(resolve: (value: unknown) => unknown, later: (task: () => void) => void): object
   /** The keys in which the next value of a map or set differs from the view. */
   changed?(): readonly Scalar[]
-  /** The ranges outside of which the next value of an array has the items of the view. */
-  ranges?(): readonly Replacement[]
 }
 
 /** Where a part stands. */
 export type Origin = Pick<Part, 'session' | 'parent' | 'key'>
+
+/** Returns the origin of a collection that can only be read. `shown` converts its values. */
+export function readOnly(shown = (value: unknown): unknown => value): Origin {
+  return { session: { isOpen: true, open: (_parent, _key, value) => shown(value) }, parent: undefined, key: undefined }
+}
 
 /** Throws if the recipe has ended. */
 export function checkOpen({ session }: Origin): void {
   if (!session.isOpen) throw new TypeError('This draft has been revoked. Use a draft only inside its recipe.')
 }
 
-/** Marks a part and all above it as modified. */
+/** Marks a part and all above it as modified. Call it before the write. */
 export function markModified(part: Part): void {
+  if (!part.session.stateForImmer) throw new TypeError('This collection is frozen. Mutate the draft instead.')
   for (let at: Part | undefined = part; at?.isModified === false; at = at.parent) at.isModified = true
 }
 
@@ -63,7 +65,10 @@ export function resolveValues<Key>(values: Map<Key, unknown>, resolve: (value: u
   })
 }
 
-/** The traps that the proxies of objects and arrays share. Their part is their handler. */
+/** The prototype of a part that is a proxy's handler. */
+export type Methods<Of> = ProxyHandler<object> & Pick<Part, 'finish'> & { readonly __proto__: object } & ThisType<Of>
+
+/** The traps that the proxies of objects and arrays share. */
 export const sharedTraps: ProxyHandler<object> & ThisType<Part> = {
   getPrototypeOf() {
     checkOpen(this)

@@ -72,7 +72,7 @@ export function draft<T extends AnyCrdt>(
   recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  const done = draftView(type, type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) =>
+  const done = draftView(type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) =>
     changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options),
   )
   return done ?? [replica, emptyDelta(type)]
@@ -80,12 +80,11 @@ export function draft<T extends AnyCrdt>(
 
 /** Runs a recipe on a draft of a view. If that changes anything, returns what `write` makes of the result. */
 export function draftView<Result>(
-  type: AnyCrdt,
   view: unknown,
   recipe: (draft: never) => unknown,
   write: (next: unknown, hints: ReconcileHints) => Result,
 ): Result | undefined {
-  const session: Run = { type, isOpen: true, results: new Map(), sources: new Map(), open, originOf, stateForImmer }
+  const session: Run = { isOpen: true, results: new Map(), sources: new Map(), open, stateForImmer }
   const root = partOf(view, { session, parent: undefined, key: undefined })
   const given = root === undefined ? view : root.draft
   let next: unknown
@@ -112,7 +111,6 @@ export function draftView<Result>(
 }
 
 interface Run extends Session {
-  readonly type: AnyCrdt
   /** The next value of each modified part, and the reverse. */
   readonly results: Map<Part, object>
   readonly sources: Map<unknown, Part>
@@ -137,10 +135,6 @@ function partOf(view: unknown, origin: Origin): Part | undefined {
 function open(this: Run, parent: Part, key: unknown, value: unknown, own: unknown): unknown {
   if (typeof value !== 'object' || (value !== own && value !== knownBase(own))) return value
   return partOf(own, { session: this, parent, key })?.draft ?? value
-}
-
-function originOf(this: Run, value: unknown): unknown {
-  return this.sources.get(value)?.view ?? value
 }
 
 /** Replaces the drafts in a value with their results. The application's own objects are changed in place, as in Immer. */
@@ -173,10 +167,7 @@ function finish(session: Run, value: unknown): unknown {
 function resolveInside(value: object, resolve: (value: unknown) => unknown): void {
   if (isDraft(value) || !isDraftable(value) || Object.isFrozen(value)) return
   if (value instanceof Map) resolveValues(value, resolve)
-  else if (value instanceof Set) {
-    for (const element of [...value])
-      if (resolve(element) !== element && value.delete(element)) value.add(resolve(element))
-  } else
+  else
     for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
       const resolved = resolve(item)
       if (!Object.is(resolved, item)) Reflect.set(value, key, resolved)
@@ -190,11 +181,12 @@ function hintsOf(session: Run): ReconcileHints {
   }
   return {
     changed: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.changed?.()),
-    ranges: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.ranges?.()),
+    // The part of an array is its piece table.
+    tableOf: editOf as NonNullable<ReconcileHints['tableOf']>,
     origins(now, next) {
       const items = new Map<unknown, unknown>()
       for (const item of now) if (typeof item === 'object') items.set(item, item).set(knownBase(item) ?? item, item)
-      return next.map(item => items.get(session.originOf(item)))
+      return next.map(item => items.get(session.sources.get(item)?.view ?? item))
     },
     restoreBytes,
   }
@@ -205,32 +197,29 @@ function hintsOf(session: Run): ReconcileHints {
  *
  * Some builds of Immer shorten the names of these fields. So they are recognized by their values in a true draft of the same kind.
  */
-function stateForImmer(this: Run, part: Part): object {
-  const { draft, isModified } = part
-  const { state, base, modified, content } = sampleOf(
+function stateForImmer({ draft, view, isModified }: Part): object {
+  const [empty, before, after] = sampleOf(
     Array.isArray(draft) ? Array : draft instanceof Map ? Map : draft instanceof Set ? Set : Object,
   )
-  const own: Record<string, unknown> = { ...state }
-  own[base] = baseOf(this.type, part)
-  own[modified] = isModified
-  for (const name of content) own[name] = draft
-  return own
+  return new Proxy(after, {
+    get(_, name) {
+      const value = after[name]
+      if (value === empty) return baseOf(view)
+      return value === before[name] ? value : value === true ? isModified : draft
+    },
+  })
 }
 
-const sampleOf = /* @__PURE__ */ memoByIdentity((Kind: new () => object) => {
+type Fields = Record<PropertyKey, unknown>
+
+/** Returns an empty collection, and the state of Immer's draft of it before and after a write. */
+const sampleOf = /* @__PURE__ */ memoByIdentity((Kind: new () => object): readonly [object, Fields, Fields] => {
   const empty = new Kind()
-  const sample = immer().createDraft(empty) as Record<number | symbol, unknown>
-  const state = sample[immerState] as Record<string, unknown>
+  const sample = immer().createDraft(empty) as Fields
+  const state = sample[immerState] as Fields
   const before = { ...state }
   if (sample instanceof Map) sample.set(0, 0)
   else if (sample instanceof Set) sample.add(0)
   else sample[0] = 0
-  const names = Object.keys(state)
-  const changed = names.filter(name => state[name] !== before[name])
-  return {
-    state,
-    base: names.find(name => state[name] === empty) as string,
-    modified: changed.find(name => state[name] === true) as string,
-    content: changed.filter(name => state[name] !== true),
-  }
+  return [empty, before, state]
 })

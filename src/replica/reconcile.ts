@@ -3,7 +3,7 @@
 import { named, pathText } from '../core/base/error'
 import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
 import { facetsOf } from '../types/facets'
-import type { RangeHint } from '../types/sequences/list/list-ranges'
+import type { PieceHint } from '../types/sequences/list/list-pieces'
 import type { ChangeOptions } from './change'
 import type { Delta, Replica } from './replica'
 import { restoreBytes } from './restore-bytes'
@@ -51,7 +51,7 @@ export function reconcile<T extends AnyCrdt>(
 /** What is known about a next value. */
 export type ReconcileHints = Pick<ReconcileOptions, 'key'> &
   Pick<KeyOf, 'changed' | 'origins' | 'restoreBytes'> &
-  RangeHint
+  PieceHint
 
 /** Returns the hints for a value from the application. Only these restore bytes: replays of stored values do not. */
 export function importHints({ key }: ReconcileOptions = {}): ReconcileHints {

@@ -6,13 +6,8 @@ import { valuesEqual } from '../../../core/codec/value'
 import type { AnyCrdt, KeyOf } from '../../contract'
 import type { Replacement } from '../myers'
 import { originsOf } from './list-origins'
+import { editedRanges } from './list-pieces'
 import type { Items } from './list-view'
-
-/** What a draft adds to `keyOf`. */
-export interface RangeHint {
-  /** Returns ascending ranges outside of which an array has the same items as its next value, if they are known. */
-  readonly ranges?: (now: Items, next: Items) => readonly Replacement[] | undefined
-}
 
 /** The items `old` of the list, from the index `at` on, are to become `wanted`, which start at `from` in the next array. */
 export interface Range {
@@ -27,7 +22,7 @@ type IsEqual = (old: unknown, wanted: unknown) => boolean
 /** Returns the ranges in ascending order. What is between them stays. */
 export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isEqual: IsEqual = valuesEqual): readonly Range[] {
   if (next === now) return []
-  const known = (keyOf as RangeHint).ranges?.(now, next)
+  const known = editedRanges(now, next, keyOf)
   const ranges =
     known === undefined || isShiftedOntoItself(now, next, known, isEqual)
       ? [{ at: 0, removed: now.length, from: 0, to: next.length }]

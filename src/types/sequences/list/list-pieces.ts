@@ -1,0 +1,84 @@
+/**
+ * What the draft of an array has recorded, and which ranges of a list it has therefore changed.
+ *
+ * Every item has a slot number. The items of the list have their index, and inserted items get the numbers after those.
+ */
+
+import type { KeyOf } from '../../contract'
+import type { Replacement } from '../myers'
+import type { Items } from './list-view'
+
+/** Items in consecutive slots, from the index `start` up to the next piece. */
+export interface Piece {
+  start: number
+  readonly slot: number
+}
+
+/** An edited array. */
+export interface PieceTable {
+  /** In order, and none is empty. The slots of the list ascend. */
+  readonly pieces: Piece[]
+  /** What was written to a slot, or the draft of its item. A new slot without a cell holds undefined. */
+  readonly cells: Map<number, unknown>
+  /** The slots that the recipe has assigned to. */
+  readonly assigned: Set<number>
+}
+
+/** What a draft adds to `keyOf`. */
+export interface PieceHint {
+  /** Returns how `next` was made from `now`, if it was. */
+  readonly tableOf?: (now: Items, next: Items) => PieceTable | undefined
+}
+
+/** A shorter stretch of untouched items is compared by content, together with the edits around it. */
+const stretchMin = 16
+
+/** Returns ascending ranges outside of which `next` has the very items of `now`, if they are known. */
+export function editedRanges(now: Items, next: Items, keyOf: KeyOf & PieceHint): readonly Replacement[] | undefined {
+  const table = keyOf.tableOf?.(now, next)
+  if (table === undefined) return undefined
+  const ranges = rangesBetween(now, next, table, stretchMin)
+  // Moving the items around a stretch must not cost more than moving the stretch.
+  const moved = table.assigned.size > stretchMin ? countMoved(now, table, ranges, keyOf) : 0
+  return moved > stretchMin ? rangesBetween(now, next, table, moved) : ranges
+}
+
+/** Returns the ranges between the untouched stretches of at least `least` items. */
+function rangesBetween(now: Items, next: Items, { pieces, cells }: PieceTable, least: number): Replacement[] {
+  const [oldLength, length] = [now.length, next.length]
+  const touched: number[] = []
+  cells.forEach((item, slot) => {
+    if (slot < oldLength && item !== now[slot]) touched.push(slot)
+  })
+  touched.sort((a, b) => a - b)
+  const ranges: Replacement[] = []
+  let [at, from, passed] = [0, 0, 0]
+  const endRange = (slot: number, index: number): void => {
+    if (slot > at || index > from) ranges.push({ at, removed: slot - at, from, to: index })
+  }
+  pieces.forEach(({ start, slot }, i) => {
+    if (slot >= oldLength) return
+    const end = slot + (pieces[i + 1]?.start ?? length) - start
+    for (let first = slot; first < end; ) {
+      while ((touched[passed] ?? end) < first) passed++
+      const last = Math.min(touched[passed] ?? end, end)
+      if (last - first >= least) {
+        endRange(first, start + first - slot)
+        at = last
+        from = start + last - slot
+      }
+      first = last + 1
+    }
+  })
+  endRange(oldLength, length)
+  return ranges
+}
+
+/** Counts the assigned items that the ranges held before, or edited copies of those. */
+function countMoved(now: Items, { cells, assigned }: PieceTable, ranges: readonly Replacement[], keyOf: KeyOf): number {
+  const old = new Set<unknown>()
+  for (const { at, removed } of ranges) for (let i = at; i < at + removed; i++) old.add(now[i])
+  const items = [...assigned].map(slot => cells.get(slot))
+  const origins = keyOf.origins?.([...old], items)
+  return items.filter((item, i) => old.has(origins?.[i] ?? item)).length
+}
