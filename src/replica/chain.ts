@@ -18,7 +18,7 @@ import {
   mapReplicas,
   type ReplicaMap,
 } from '../core/clock/replica-map'
-import { countLeading } from '../core/collections/search'
+import { countLeading, spliced } from '../core/collections/search'
 
 /** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
 export interface Mark {
@@ -88,7 +88,7 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
     const near = ours.slice(start, end)
     const kept = retain(id, unite(near, theirs), runs)
     const isSame = kept.length === near.length && kept.every((mark, i) => mark === near[i])
-    return isSame ? ours : ours.slice(0, start).concat(kept, ours.slice(end))
+    return isSame ? ours : spliced(ours, start, end, kept)
   })
 }
 

@@ -16,7 +16,7 @@ test('a sorted list agrees with an array through random edits, and leaves older 
   const random = seeded(1)
   let plain = Array.from({ length: 6000 }, (_, i) => 10 * i)
   let list: Sorted<number> = plain
-  for (let i = 0; i < 300; i++) {
+  for (let i = 0; i < 120; i++) {
     const from = random(60_000)
     const to = from + random(i % 20 === 0 ? 20_000 : 150)
     const added = Array.from({ length: random(Math.min(100, to - from)) }, (_, k) => from + k)

@@ -4,25 +4,35 @@ import {
   type AnyCrdt,
   branch,
   change,
+  compact,
   type Delta,
+  diff,
   type Edit,
   emptyDelta,
   merge,
   type Replica,
+  record,
+  redo,
   replica,
+  richText,
   text,
+  undo,
+  undoHistory,
+  versionOf,
+  view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { stepsOf } from '../support/steps'
 import { seeded, shuffled } from './shuffled'
 
 const Text = text()
+const Rich = richText()
 
-/** Prepares an operation at a size and at eight times that size, and compares their steps. */
-function expectFlat(prepare: (size: number) => () => unknown, size = 100): void {
-  const [small, large] = [size, 8 * size].map(n => {
+/** Prepares an operation at a size and at a multiple of it, and compares their steps. */
+function expectFlat(prepare: (size: number) => () => unknown, { size = 50, times = 8, warmUps = 1 } = {}): void {
+  const [small, large] = [size, times * size].map(n => {
     const work = prepare(n)
-    work()
+    for (let i = 0; i < warmUps; i++) work()
     return stepsOf(work)
   }) as [number, number]
   expect(large / small).toBeLessThan(2)
@@ -72,11 +82,79 @@ describe('changes that arrive out of order', () => {
     ['deletions that wait', bob, deletions],
     ['deletions that are joined into one delta', emptyDelta(Text), deletions],
   ])('%s, among many gaps', (_, target, deltas) => {
-    expectFlat(n => receiving(Text, target, shuffled(deltas.slice(0, 2 * n)).slice(0, n)), 50)
+    expectFlat(n => receiving(Text, target, shuffled(deltas.slice(0, 2 * n)).slice(0, n)))
   })
 
   test('keystrokes beside insertions that wait', () => {
     const typed = deltasOf(Text, branch(Text, start, 'carol'), 20, edit => edit.insert(0, 'c'))
     expectFlat(n => receiving(Text, bob, [...insertions.slice(0, n), ...typed]))
+  })
+
+  test('a diff of a compacted text, beside insertions that wait', () => {
+    const [shorter] = change(Text, bob, edit => edit.delete(5, 20))
+    const [compacted] = compact(Text, shorter, versionOf(shorter.seen))
+    expectFlat(n => {
+      const older = insertions
+        .slice(0, n)
+        .reduce<Replica<typeof Text>>((sum, delta) => merge(Text, sum, delta), compacted)
+      const [newer] = change(Text, older, edit => edit.insert(0, 'b'))
+      return () => diff(Text, newer, older)
+    })
+  })
+
+  test('the spans after a keystroke, beside marks that wait', () => {
+    const short = made(Rich, edit => edit.insert(0, 'x'))
+    const [long] = change(Rich, branch(Rich, short, 'bob'), edit => edit.insert(1, 'y'.repeat(400)))
+    expectFlat(n => {
+      const [, marks] = change(Rich, long, edit => {
+        for (let i = 1; i < n; i++) edit.mark(i, i + 1, 'bold')
+      })
+      const page = merge(Rich, short, marks)
+      view(Rich, page).spans
+      return () => view(Rich, change(Rich, page, edit => edit.insert(0, 'a'))[0]).spans
+    })
+  })
+})
+
+test('the spans after a keystroke and a first mark, in one long span', () => {
+  expectFlat(
+    n => {
+      const page = made(Rich, edit => {
+        for (let i = 0; i < n; i++) edit.insert(0, 'word')
+      })
+      view(Rich, page).spans
+      const recipe = (edit: Edit<typeof Rich>) => edit.insert(9, 'a', { bold: true })
+      return () => view(Rich, change(Rich, page, recipe)[0]).spans
+    },
+    { size: 400 },
+  )
+})
+
+describe('an undo and a redo of a replacement', () => {
+  const takingBack = (before: Replica<typeof Text>) => {
+    const [after] = change(Text, before, edit => edit.replace(0, 2, 'a'))
+    const history = record(Text, undoHistory(Text), before, after)
+    return () => {
+      const undone = undo(Text, after, history)
+      redo(Text, undone.replica, undone.history)
+    }
+  }
+  const long = made(Text, edit => edit.insert(0, 'x'.repeat(8000)))
+
+  test('after many deletions', () => {
+    const deleted = (n: number) =>
+      change(Text, long, edit => {
+        for (let i = 0; i < n; i++) edit.delete(10 + i)
+      })[0]
+    expectFlat(n => takingBack(deleted(n)), { size: 200, warmUps: 4 })
+  })
+
+  test('after deletions by many writers', () => {
+    const deleted = (n: number) => {
+      let version = long
+      for (let i = 0; i < n; i++) [version] = change(Text, branch(Text, version, `writer${i}`), edit => edit.delete(10))
+      return version
+    }
+    expectFlat(n => takingBack(deleted(n)), { size: 260, times: 4, warmUps: 4 })
   })
 })

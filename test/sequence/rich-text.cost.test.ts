@@ -7,15 +7,19 @@ import {
   encode,
   merge,
   type RichTextEdit,
+  record,
+  redo,
   replica,
   richDocument,
+  undo,
+  undoHistory,
   versionOf,
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
 import { growth, stepsOf } from '../support/steps'
 
-const Page = richDocument()
+const Page = richDocument({ comment: { overlaps: true } })
 
 function pasted(lines: number) {
   const [start] = change(Page, replica(Page, 'a'), edit => edit.insert(0, '\n'))
@@ -31,7 +35,7 @@ function pasted(lines: number) {
 const sizes = [50, 800].map(lines => {
   const author = pasted(lines)
   const pages = [author, merge(Page, replica(Page, 'b'), decode(Page, encode(Page, author)))] as const
-  for (const page of pages) Page.changes(Page.bottom, page.state)
+  for (const page of pages) view(Page, page).spans
   return pages
 })
 
@@ -41,23 +45,29 @@ test.each<[string, (edit: RichTextEdit) => unknown]>([
   ['typing at the deleted end of a link', edit => edit.replace(208, 1, 'x', {})],
   ['a mark', edit => edit.mark(200, 215, 'italic')],
   ['an unmark', edit => edit.unmark(200, 215, 'link')],
+  ['a comment and its removal', edit => edit.removeMark(edit.mark(200, 215, 'comment')!)],
 ])('%s: 16 times the marks take less than twice the steps', (_, recipe) => {
-  const [few, many] = sizes.map(([author, reader]) =>
-    stepsOf(() => {
+  const [few, many] = sizes.map(([author, reader]) => {
+    const [next, delta] = change(Page, author, recipe)
+    const edited = stepsOf(() => {
       const [next, delta] = change(Page, author, recipe)
       view(Page, next)
       Page.changes(author.state, next.state)
       Page.changes(reader.state, merge(Page, reader, delta).state)
-    }),
-  )
-  expect(many).toBeLessThan(2 * few!)
-})
-
-test('reading the spans after a keystroke takes a few steps for each', () => {
-  const [page] = sizes[1]!
-  const { length } = view(Page, page).spans
-  const [next] = change(Page, page, edit => edit.insert(202, 'x'))
-  expect(stepsOf(() => view(Page, next).spans)).toBeLessThan(4 * length)
+    })
+    const read = stepsOf(() => [view(Page, next).spans[0], view(Page, merge(Page, reader, delta)).spans[0]])
+    const takeBack = () => {
+      const undone = undo(Page, next, record(Page, undoHistory(Page), author, next))
+      redo(Page, undone.replica, undone.history)
+    }
+    // The first search for hidden marks goes through all of them.
+    takeBack()
+    return { edited, read, undone: stepsOf(takeBack) }
+  })
+  expect(many!.edited).toBeLessThan(2 * few!.edited)
+  expect(many!.undone).toBeLessThan(2 * few!.undone)
+  // The tree of spans has one level more.
+  expect(many!.read).toBeLessThan(2.5 * few!.read)
 })
 
 test('a paste of formatted lines is not quadratic', () => {

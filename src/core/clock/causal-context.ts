@@ -8,6 +8,7 @@
  * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds ranges instead of
  * single dots.
  */
+import { spliced } from '../collections/search'
 import { compareDots, type Dot } from './dot'
 import type { ReplicaId } from './replica-id'
 import {
@@ -224,7 +225,7 @@ function nearEnds(a: Runs, b: Runs, combine: (a: Runs, b: Runs) => Runs): Runs {
   const end = runReaching(a, (b.at(-1) ?? 0) + 1) + 2
   const near = a.slice(start, end)
   const next = combine(near, b)
-  return next === near ? a : near.length === a.length ? next : a.slice(0, start).concat(next, a.slice(end))
+  return next === near ? a : near.length === a.length ? next : spliced(a, start, end, next)
 }
 
 function uniteAllRuns(a: Runs, b: Runs): Runs {

@@ -129,10 +129,14 @@ export function eachReplica<Value>(map: ReplicaMap<Value>, visit: (value: Value,
   })
 }
 
-/** Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. */
-export function everyReplica<Value>(map: ReplicaMap<Value>, test: (value: Value, id: ReplicaId) => boolean): boolean {
+/** Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. A large map omits the groups that `skips` names. */
+export function everyReplica<Value>(
+  map: ReplicaMap<Value>,
+  test: (value: Value, id: ReplicaId) => boolean,
+  skips?: (group: ReplicaMap<Value>) => boolean,
+): boolean {
   const root = (map as Large<Value>)[heapPart]
-  if (root !== undefined) return everyLeaf(root, leaf => everyReplica(leaf, test))
+  if (root !== undefined) return everyLeaf(root, leaf => skips?.(leaf) || everyReplica(leaf, test))
   const { ids, values } = map
   for (let i = 0; i < ids.length; i++) if (!test(values[i] as Value, ids[i] as ReplicaId)) return false
   return true

@@ -82,7 +82,10 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
     return Reflect.preventExtensions(this.full(items))
   },
   set: () => false,
-  defineProperty: () => false,
+  // `Object.freeze` defines each entry again, which a frozen array allows.
+  defineProperty(items, key, descriptor) {
+    return Reflect.defineProperty(this.full(items), key, descriptor)
+  },
   deleteProperty: () => false,
   setPrototypeOf: () => false,
 }

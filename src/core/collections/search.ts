@@ -1,5 +1,5 @@
 /**
- * Binary search in arrays.
+ * Searches and edits sorted arrays.
  */
 
 /** Returns how many leading items pass a test that no later item passes. O(log n). */
@@ -11,4 +11,12 @@ export function countLeading<Item>(items: readonly Item[], passes: (item: Item) 
     else high = middle
   }
   return low
+}
+
+/** Returns a copy with `put` in place of the items from `start` up to before `end`. */
+export function spliced<Item>(items: readonly Item[], start: number, end: number, put: readonly Item[]): Item[] {
+  // `toSpliced` copies once instead of twice, but takes a limited number of arguments.
+  return put.length < 100
+    ? items.toSpliced(start, end - start, ...put)
+    : items.slice(0, start).concat(put, items.slice(end))
 }

@@ -5,7 +5,7 @@
  * edit splits it. No node but the root is empty, and an inner root has at least two children. So `length` is 0 or 1 exactly if
  * the list has that many items. Nodes split but never join. Items must not be arrays.
  */
-import { countLeading } from './search'
+import { countLeading, spliced } from './search'
 
 /** The items of a leaf, or the children of an inner node. All leaves have the same depth. */
 export type Sorted<Item> = readonly Item[] | readonly Sorted<Item>[]
@@ -70,7 +70,7 @@ function replaced<Item>(node: Sorted<Item>, select: Selector<Item>, items: reado
     middle = replaced(node[--start] as Sorted<Item>, select, items)
     if (end - start > 1) middle = middle.concat(replaced(node[end - 1] as Sorted<Item>, select, []))
   }
-  const slots = (node.slice(0, start) as unknown[]).concat(middle, node.slice(end))
+  const slots = spliced(node, start, end, middle)
   return split(slots as Sorted<Item>, end === node.length)
 }
 

@@ -1,17 +1,13 @@
 /**
- * What one writer deleted, by the dots of its deletions: the history that time travel and exact deltas read.
+ * The deletions of one writer, by their dots: the history that time travel and exact deltas read.
  *
  * A deletion takes one dot and names a range of one writer's elements. Deletions of single elements by consecutive dots,
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
- * replaced when it grows; the others stand in a tree that versions share.
+ * replaced when it grows; earlier entries stand in a tree that versions share.
  */
-import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, contextOfDots, runReaching } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
-import { everyReplica, getOf } from '../../core/clock/replica-map'
 import {
   firstOf,
-  isInner,
   itemsOf,
   pushItem,
   replaceItems,
@@ -106,29 +102,6 @@ export function deletionsOf({ closed, last }: DeleteLog, select?: Selector<Delet
   if (isLast) found.push(last)
   return found
 }
-
-/** The deletions of a log, ascending, without the nodes that delete nothing between the ends of some elements. */
-export function deletionsNear({ closed, last }: DeleteLog, elements: CausalContext): Deletion[] {
-  const found: Deletion[] = []
-  const isApart = (node: Sorted<Deletion>): boolean =>
-    everyReplica(elements, (wanted, id) => {
-      const runs = getOf(deletedBy(node), id) ?? []
-      return (runs[runReaching(runs, wanted[0] as number)] ?? Infinity) > (wanted.at(-1) as number)
-    })
-  // The last node of each level is new in most versions, so a summary of it would not be used again.
-  const visit = (node: Sorted<Deletion>, isLast: boolean): void => {
-    if (!isLast && isApart(node)) return
-    if (isInner(node)) for (const kid of node) visit(kid, isLast && kid === node.at(-1))
-    else found.push(...node)
-  }
-  visit(closed, true)
-  if (last !== null) found.push(last)
-  return found
-}
-
-const deletedBy = /* @__PURE__ */ memoByIdentity((node: Sorted<Deletion>) =>
-  contextOfDots(itemsOf(node).map(({ id, from, length }) => ({ id, counter: from, to: from + length - 1 }))),
-)
 
 /** The lowest dot of a log, 0 if it has none. */
 export function firstDot({ closed, last }: DeleteLog): number {

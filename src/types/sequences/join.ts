@@ -34,7 +34,7 @@ import { dropElements, hasParentIn } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
 import { partOfPiece, placePiece, seekPlace } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
-import { joinRevivals, sameItems } from './revival'
+import { joinRevivals, sameItems, unsharedRevivals } from './revival'
 import { differingElements, revive, withRevivals } from './revive'
 import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
@@ -59,11 +59,11 @@ export function joinSequences<C extends Content>(
   if (joined === b && a !== b) return b
   const { floor, writerLogs, pending } = joined
   const ours = floor === a.floor ? a.revivals : joinRevivals([], a.revivals, floor)
+  const theirs = ours === a.revivals ? unsharedRevivals(b.revivals, ours) : b.revivals
   const revivals =
-    rules?.joinRevivedChildren(ours, b.revivals, floor, seenByA, seenByB) ??
-    (ours === b.revivals ? ours : joinRevivals(ours, b.revivals, floor))
+    rules?.joinRevivedChildren(ours, b.revivals, floor, seenByA, seenByB) ?? joinRevivals(ours, theirs, floor)
   const isWide = floor !== a.floor || (rules !== null && mayLose(seenByB, seenByA))
-  const changed = revivals === a.revivals ? [] : isWide ? revivals : b.revivals
+  const changed = revivals === a.revivals ? [] : isWide ? revivals : rules === null ? theirs : b.revivals
   const next = revive(joined, revivals, joinContexts(differingElements(joined, a), dotsOfPieces(changed)))
   const isSame = next.revivals === a.revivals && writerLogs === a.writerLogs && pending === a.pending
   return isSame && countReplicas(differingElements(next, a)) === 0 ? a : next

@@ -19,7 +19,7 @@ import { right } from './run'
 import { appended, type Content, concatenated, spanLengthMax } from './span'
 import { isEmptyTree } from './span-tree'
 import { goneOf, makePending, makePiece, type Pending, type Piece } from './state'
-import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
+import { type Elements, markAllDeleted, markRangeDeleted, patchesWithin, within } from './tombstones'
 
 /** The pending parts with some of them replaced. */
 export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
@@ -56,9 +56,9 @@ export function applyPending<C extends Content>(
     }
   }
   if (rules !== null && patches.length > 0) {
-    const waiting = patches.filter(patch => patch.id === id && from <= patch.counter && patch.counter <= to)
+    const [waiting, rest] = patchesWithin(patches, id, from, to)
     if (waiting.length > 0) {
-      withPending(editor, { patches: patches.filter(patch => !waiting.includes(patch)) })
+      withPending(editor, { patches: rest })
       // They hold nothing yet, and the patches of both sides are joined already.
       for (const patch of waiting) rules.patchPlaced(editor, patch, emptyContext(), emptyContext())
     }

@@ -10,7 +10,7 @@ import { compareDots, type Dot } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
-import { countLeading } from '../../core/collections/search'
+import { countLeading, spliced } from '../../core/collections/search'
 import { type Content, concatenated } from './span'
 
 /** The record of one undo for an element. Its dot is the dot of the undo. */
@@ -133,6 +133,17 @@ export function eachRevival<C>(
   )
 }
 
+/** The revivals that are not the same objects in another version. One comparison for each that is. */
+export function unsharedRevivals<C>(revivals: Revivals<C>, others: Revivals<C>): Revivals<C> {
+  let at = 0
+  return revivals === others
+    ? []
+    : revivals.filter(revival => {
+        if (others[at] !== revival) at = reaching(others, revival.id, revival.counter)
+        return others[at++] !== revival
+      })
+}
+
 /** The join, canonical for a floor; `a` itself if `b` adds nothing. Looks only at the part of `a` between the ends of `b`. */
 export function joinRevivals<C extends Content>(
   a: Revivals<C>,
@@ -158,7 +169,7 @@ export function joinRevivals<C extends Content>(
       parts.push({ ...part, revocations, isLost, content })
     })
   const next = merged(parts.sort(compareDots))
-  return sameRevivals(next, old) ? a : a.slice(0, start).concat(next, a.slice(start + old.length))
+  return sameRevivals(next, old) ? a : spliced(a, start, start + old.length, next)
 }
 
 /** Leaves out those that a later one replaces in every version above the floor. */

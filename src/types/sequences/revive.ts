@@ -14,9 +14,10 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
-import { eachReplica, getOf } from '../../core/clock/replica-map'
+import { getOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
-import { deletionsNear, partOfDeletion } from './delete-log'
+import { partOfDeletion } from './delete-log'
+import { eachDeletionNear } from './deletion-search'
 import { type Editor, edit, finish } from './editor'
 import { eachRange } from './pending'
 import {
@@ -47,18 +48,16 @@ export function eachStanding<C extends Content>(
   limit?: VersionVector,
 ): void {
   if (elements.ids.length === 0) return
-  eachReplica(writerLogs, ({ deletes }, by) => {
-    for (const whole of deletionsNear(deletes, elements)) {
-      const deletion = limit ? partOfDeletion(whole, 1, getOf(limit, by) ?? 0) : whole
-      if (deletion === null) return
-      const { id, from: first, length, counter } = deletion
-      const dot = { id: by, counter }
-      eachRange(within(elements, id, first, first + length - 1), (low, high) =>
-        eachStretchOf(revivals, id, low, high, (revival, from, to) => {
-          if (revival === undefined || !isRevoked(revival, dot)) visit(dot, id, from, to, revival)
-        }),
-      )
-    }
+  eachDeletionNear(writerLogs, elements, (whole, by) => {
+    const deletion = limit ? partOfDeletion(whole, 1, getOf(limit, by) ?? 0) : whole
+    if (deletion === null) return
+    const { id, from: first, length, counter } = deletion
+    const dot = { id: by, counter }
+    eachRange(within(elements, id, first, first + length - 1), (low, high) =>
+      eachStretchOf(revivals, id, low, high, (revival, from, to) => {
+        if (revival === undefined || !isRevoked(revival, dot)) visit(dot, id, from, to, revival)
+      }),
+    )
   })
 }
 

@@ -7,7 +7,10 @@
 import {
   addRange,
   type CausalContext,
+  type CollectedDots,
+  collectDot,
   contextLeq,
+  contextOfDots,
   eachDotRange,
   emptyContext,
   hasSeen,
@@ -19,7 +22,7 @@ import {
 import { compareDots } from '../../core/clock/dot'
 import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
 import { joinVersions } from '../../core/clock/version-vector'
-import { itemsOf } from '../../core/collections/sorted'
+import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import type { Gap } from '../contract'
 import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
@@ -28,7 +31,16 @@ import { edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
 import { eachRange, overlapping } from './pending'
-import { eachStretchOf, lastOf, partOfRevival, type Revival, type Revivals, revivalAt, revocationIn } from './revival'
+import {
+  eachStretchOf,
+  lastOf,
+  partOfRevival,
+  type Revival,
+  type Revivals,
+  revivalAt,
+  revocationIn,
+  unsharedRevivals,
+} from './revival'
 import { type Run, right, rootRun } from './run'
 import { type Content, partOf, type Span } from './span'
 import { emptyTree, spanAt } from './span-tree'
@@ -65,11 +77,11 @@ export function sequenceSince<C extends Content>(
   const isRaised = joinVersions(older.floor, newer.floor) !== older.floor
   const emptied = isRaised ? deletedUpTo(older, newer.floor) : emptyContext()
   const pieces: Piece<C>[] = []
-  let lost = emptyContext()
-  let dropped = emptyContext()
+  let bare: CollectedDots
+  let absent: CollectedDots
   const lose = (span: Span<C>, from: number, to: number): void => {
     const first = span.run.start + span.offset
-    lost = addRange(lost, span.run.id, first + from, first + to - 1)
+    bare = collectDot(bare, span.run.id, first + from, first + to - 1)
   }
   /** Tells the claimed elements of a part of the newer version. */
   const tell = (span: Span<C>, from: number, to: number): void => {
@@ -95,7 +107,7 @@ export function sequenceSince<C extends Content>(
         const first = span.run.start + span.offset
         const runs = within(gap.seenByNewer, span.run.id, first + from, first + to - 1)
         eachRange(runs, (low, high) => {
-          dropped = addRange(dropped, span.run.id, low, high)
+          absent = collectDot(absent, span.run.id, low, high)
         })
         children?.unplaced(span, from, to)
       },
@@ -123,11 +135,11 @@ export function sequenceSince<C extends Content>(
   const patches =
     children?.finish().filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch)) ?? []
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
-  lost = joinContexts(lost, unknownLost)
+  const lost = joinContexts(contextOfDots(bare), unknownLost)
   // What waits for its parent at the reader is not in its tree.
   if (newer.floor.ids.length > 0) {
     const editor = edit(newer, null)
-    for (const { id, counter, length } of itemsOf(older.pending.pieces))
+    for (const { id, counter, length } of unsharedItems(newer.pending.pieces, older.pending.pieces))
       eachRange(within(gap.seenByNewer, id, counter, counter + length - 1), (low, high) =>
         eachPart(
           editor,
@@ -136,11 +148,12 @@ export function sequenceSince<C extends Content>(
           high,
           () => undefined,
           (from, to) => {
-            dropped = addRange(dropped, id, from, to)
+            absent = collectDot(absent, id, from, to)
           },
         ),
       )
   }
+  let dropped = contextOfDots(absent)
   // What is pending there has no place, and is not dropped.
   if (dropped.ids.length > 0) dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
   const unknownDropped = unknownTo(older, subtractContexts(newer.pending.dropped, older.pending.dropped), gap, false)
@@ -164,7 +177,7 @@ function revivalsSince<C extends Content>(
   repeatsEndings: boolean,
 ): Revivals<C> {
   const lacking: Revival<C>[] = []
-  for (const revival of revivals === older.revivals && !repeatsEndings ? [] : revivals)
+  for (const revival of repeatsEndings ? revivals : unsharedRevivals(revivals, older.revivals))
     eachStretchOf(older.revivals, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
       if (known === revival && !repeatsEndings) return
       // A reader with more history than `older` may still show the child of an ended revocation.

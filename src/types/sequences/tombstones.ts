@@ -13,14 +13,16 @@ import {
   type Runs,
   runReaching,
 } from '../../core/clock/causal-context'
+import { compareDots } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
+import { countLeading, spliced } from '../../core/collections/search'
 import { itemsOf, type Sorted } from '../../core/collections/sorted'
 import { type Editor, markDeleted, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
 import { type Content, continues, joined, makeSpan, partOf } from './span'
 import { isEmptyTree, type Path, seekElement, spanAfter, spanAt, spanBefore, splice } from './span-tree'
-import { makePending, type Piece } from './state'
+import { makePending, type Patch, type Piece } from './state'
 
 /** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
 export function markRangeDeleted<C extends Content>(
@@ -109,16 +111,21 @@ function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: num
   const isUnplaced = gone === null && isEmptyTree(editor.path.root)
   const next = isUnplaced ? null : addRange(gone ?? emptyContext(), id, from, to)
   const nextLost = keeps ? lost : addRange(lost, id, from, to)
-  const left = patches.filter(patch => patch.id !== id || patch.counter < from || patch.counter > to)
-  if (next === gone && nextLost === lost && left.length === patches.length) return
-  editor.pending = makePending(
-    byParent,
-    pieces,
-    next,
-    nextLost,
-    dropped,
-    left.length === patches.length ? patches : left,
-  )
+  const [, left] = patchesWithin(patches, id, from, to)
+  if (next === gone && nextLost === lost && left === patches) return
+  editor.pending = makePending(byParent, pieces, next, nextLost, dropped, left)
+}
+
+/** Returns the patches of the elements `from … to`, and the others: `patches` itself if that is all of them. */
+export function patchesWithin(
+  patches: readonly Patch[],
+  id: ReplicaId,
+  from: number,
+  to: number,
+): readonly [within: readonly Patch[], others: readonly Patch[]] {
+  const before = (counter: number): number => countLeading(patches, patch => compareDots(patch, { id, counter }) < 0)
+  const [start, end] = [before(from), before(to + 1)]
+  return [patches.slice(start, end), start === end ? patches : spliced(patches, start, end, [])]
 }
 
 /** Consecutive elements of one writer. */

@@ -19,7 +19,7 @@ import { everyDifferentReplica } from '../../core/clock/replica-map'
 import type { Restored, Scope } from '../contract'
 import { type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
 import { edit } from './editor'
-import { eachStretchOf, lastOf, revocationIn } from './revival'
+import { eachStretchOf, lastOf, revocationIn, unsharedRevivals } from './revival'
 import { eachStanding } from './revive'
 import { revoke } from './revoke'
 import { runLengthMax } from './run'
@@ -78,13 +78,10 @@ export function restoreSequence<C extends Content>(
 /** The elements that have gained a revocation. */
 function revivedBetween<C extends Content>(before: SequenceState<C>, after: SequenceState<C>): CausalContext {
   let found: CollectedDots
-  const shared = new Set(before.revivals === after.revivals ? [] : before.revivals)
-  for (const revival of before.revivals === after.revivals ? [] : after.revivals)
-    if (!shared.has(revival))
-      eachStretchOf(before.revivals, revival.id, revival.counter, lastOf(revival), (old, from, to) => {
-        if (revival.revocations.findLast(dot => !revocationIn(old, dot)))
-          found = collectDot(found, revival.id, from, to)
-      })
+  for (const revival of unsharedRevivals(after.revivals, before.revivals))
+    eachStretchOf(before.revivals, revival.id, revival.counter, lastOf(revival), (old, from, to) => {
+      if (revival.revocations.findLast(dot => !revocationIn(old, dot))) found = collectDot(found, revival.id, from, to)
+    })
   return contextOfDots(found)
 }
 

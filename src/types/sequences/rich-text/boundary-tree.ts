@@ -5,17 +5,21 @@
  */
 import type { Anchor, MarkEntry } from './mark-op'
 
+/** A linked list, since any number of operations may share an anchor. */
+export type Anchored = { readonly entry: MarkEntry; readonly rest: Anchored } | null
+
 /** A position where formatting may change. */
 export interface Boundary {
   /** Null for the start of the text. */
   readonly anchor: Anchor | null
-  /** The operations that begin or end here, if the anchor is after its element. */
-  readonly anchored: readonly MarkEntry[]
+  /** The operations that begin here, and those that end here if the anchor is after its element. */
+  readonly anchored: Anchored
   /** Up to the next boundary: the latest operation of each name, and all marks that overlap. */
   readonly winners: readonly MarkEntry[]
 }
 
-interface Branch extends Boundary {
+/** A node of the tree. */
+export interface Branch extends Boundary {
   readonly left: BoundaryTree
   readonly right: BoundaryTree
   readonly height: number
@@ -69,14 +73,26 @@ export function winnersAt(tree: BoundaryTree, at: Probe): Boundary['winners'] {
   return winners
 }
 
+/** Adds an operation to the list of one of its anchors, if it belongs there. */
+export function withAnchored(rest: Anchored, entry: MarkEntry, anchor: Anchor | null): Anchored {
+  return anchor?.isAfter || anchor === entry.value?.start ? { entry, rest } : rest
+}
+
+/** Returns the operations of a list. */
+export function entriesOf(anchored: Anchored): MarkEntry[] {
+  const entries: MarkEntry[] = []
+  for (let link = anchored; link !== null; link = link.rest) entries.push(link.entry)
+  return entries
+}
+
 /** Adds an anchor of an operation, without changing any formatting yet. O(log n). */
 export function withBoundary(root: BoundaryTree, entry: MarkEntry, anchor: Anchor | null, at: Probe): BoundaryTree {
-  const anchored = anchor?.isAfter ? [entry] : []
+  const anchored = (rest: Anchored): Anchored => withAnchored(rest, entry, anchor)
   const add = (tree: BoundaryTree, winners: Boundary['winners']): Branch => {
-    if (tree === null) return branch(null, { anchor, anchored, winners }, null)
+    if (tree === null) return branch(null, { anchor, anchored: anchored(null), winners }, null)
     const { left, right } = tree
     const order = at(tree.anchor)
-    if (order === 0) return branch(left, { ...tree, anchored: tree.anchored.concat(anchored) }, right)
+    if (order === 0) return branch(left, { ...tree, anchored: anchored(tree.anchored) }, right)
     return order > 0 ? balanced(add(left, winners), tree, right) : balanced(left, tree, add(right, tree.winners))
   }
   return add(root, [])

@@ -4,14 +4,16 @@
  * The text goes behind the tombstones, but continues the formatting of its left neighbour. Where that differs, it gets
  * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the tombstones.
  */
+
 import type { Json } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
 import { type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
-import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
+import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { atStart, contestOf, layoutOf, probeAt } from './mark-layout'
 import { marksFrom, probeOfIndex } from './mark-lookup'
-import { type Anchor, compareRanks, type MarkEntry, type MarkOp, opsOf } from './mark-op'
+import { type Anchor, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
 import { isWithinRange, type Located, locate } from './mark-range'
+import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
 
 /** A row of tombstones with anchors in it. */
@@ -62,8 +64,8 @@ function edgeBefore(state: RichTextState, index: number): Located | undefined {
   const right = index < text.root.visible ? probeOfIndex(text, index) : null
   let edge: Anchor | undefined
   visitBoundaries(layoutOf(state).tree, left, right, ({ anchor, anchored }) => {
-    if (anchored.some(op => counts(state, op, left) || (right !== null && counts(state, op, right))))
-      edge = anchor as Anchor
+    const reaches = (op: MarkEntry): boolean => counts(state, op, left) || (right !== null && counts(state, op, right))
+    if (anchor?.isAfter && entriesOf(anchored).some(reaches)) edge = anchor
     return undefined
   })
   return edge && locate(text, edge)
@@ -77,6 +79,6 @@ function counts(state: RichTextState, entry: MarkEntry, element: Probe): boolean
   if (winners.includes(entry)) return true
   const hides = (other: MarkEntry): boolean =>
     contestOf(other) === op.name && compareRanks(other, entry) > 0 && isWithinRange(state[0], op, other.value as MarkOp)
-  // All operations are searched only for one that the winner hides in part.
-  return !op.overlaps && !winners.some(hides) && !opsOf(state[1]).some(hides)
+  // The hidden operations are searched only for one that the winner hides in part.
+  return !op.overlaps && !winners.some(hides) && ![...opsBetween(state, element, element)].some(hides)
 }

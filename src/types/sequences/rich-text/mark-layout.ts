@@ -2,25 +2,31 @@
  * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
  */
 
-import { dotText } from '../../../core/clock/dot'
+import { compareDots, type Dot } from '../../../core/clock/dot'
 import { getOf } from '../../../core/clock/replica-map'
-import { type Champ, champGet, champOf, champUpdate } from '../../../core/collections/champ'
+import { emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { countLeading } from '../../../core/collections/search'
+import { itemsOf, replaceItems, type Sorted } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
+import { overlapping } from '../pending'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
 import type { WriterLog } from '../state'
 import type { TextState } from '../text/text'
+import type { Elements } from '../tombstones'
 import { adopter, walkPair } from '../walk'
 import {
+  type Anchored,
   type Boundary,
   type BoundaryTree,
   boundaryTree,
   type Probe,
   visitBoundaries,
+  withAnchored,
   withBoundary,
 } from './boundary-tree'
+import { isInForce, type Referrers, withReferrer } from './mark-labels'
 import { type Anchor, compareRanks, endedBy, type MarkEntry, type MarkOp, opAt, opsOf } from './mark-op'
 import { type Located, locate } from './mark-range'
 import { indexMarks, placesOfMarks } from './mark-walk'
@@ -30,10 +36,24 @@ import type { RichTextState } from './rich-state'
 /** Where the operations of one state apply. */
 export interface Layout {
   readonly tree: BoundaryTree
-  /** Operations with an anchor that is not in the text. */
-  readonly pending: readonly MarkEntry[]
-  /** The dots of ended marks; an end may arrive before its mark. */
-  readonly ended: Champ<string, true>
+  /** Operations with an anchor that is not in the text, ascending by that element. */
+  readonly pending: Sorted<Waiting>
+  readonly referrers: Referrers
+}
+
+/** An operation and an element that it waits for. */
+interface Waiting extends Elements {
+  readonly entry: MarkEntry
+}
+
+function waiting(text: TextState, entry: MarkEntry): Waiting {
+  const { start, end } = entry.value as MarkOp
+  const { id, counter } = (start !== null && !locate(text, start) ? start : end) as Dot
+  return { id, counter, length: 1, entry }
+}
+
+function compareWaiting(a: Waiting, b: Waiting): number {
+  return compareDots(a, b) || compareDots(a.entry, b.entry)
 }
 
 /** Returns the layout of a state. O(log n) after a small edit, plus the boundaries that new operations cover. */
@@ -53,7 +73,9 @@ export function probeAt({ writerLogs }: TextState, { run, offset }: Located, sid
 /** The position at the start of the text. */
 export const atStart: Probe = anchor => (anchor === null ? 0 : 1)
 
-function probeOf(text: TextState, anchor: Anchor): Probe | undefined {
+/** The position of an anchor, where null is the start of the text. Undefined if the text lacks its element. */
+export function probeOf(text: TextState, anchor: Anchor | null): Probe | undefined {
+  if (anchor === null) return atStart
   const element = locate(text, anchor)
   return element && probeAt(text, element, anchor.isAfter ? 1 : -1)
 }
@@ -63,28 +85,44 @@ const visitsPerOp = 16
 
 /** Updates the layout of an ancestor. Returns undefined if something was dropped since, or if building is cheaper. */
 function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]: RichTextState): Layout | undefined {
-  if (marks.size > 2 * older[1].size || (layout.tree !== null && dropsElements(older[0], text))) return undefined
-  if (marks === older[1] && layout.pending.length === 0) return layout
-  let { tree, ended } = layout
-  let budget = visitsPerOp * marks.size
-  const todo = new Set(layout.pending)
+  // A build also walks the text, which may be long and have few marks.
+  const walk = 16 + text.root.visible / 64
+  if (marks.size > 2 * older[1].size + walk) return undefined
+  let { tree, pending, referrers } = layout
+  let budget = visitsPerOp * (marks.size + walk)
+  const todo = new Set<MarkEntry>()
+  if (older[0].root !== text.root && (tree !== null || pending.length > 0))
+    walkPair(older[0], text, adopter(older[0].writerLogs), {
+      onlyA() {
+        budget = -1
+      },
+      onlyB({ run, offset }, from, to) {
+        const arrived = overlapping(run.id, run.start + offset + from, run.start + offset + to - 1)
+        const woken = pending.length === 0 ? [] : itemsOf<Waiting>(pending, arrived)
+        if (woken.length > 0) pending = replaceItems<Waiting>(pending, arrived, [])
+        for (const { entry } of woken) todo.add(entry)
+      },
+      both() {},
+    })
+  if (marks === older[1] && todo.size === 0 && budget >= 0) return layout
   eachDifference(older[1], marks, (_, old, now) => {
     if (old?.some(isLive)) budget = -1
     const entry = now?.find(isLive)
-    const key = entry && endedBy(entry)
-    if (key !== undefined) ended = champUpdate(ended, key, () => true as const)
+    if (entry === undefined) return
+    referrers = withReferrer(referrers, entry)
+    const key = endedBy(entry)
     const affected = key === undefined ? entry : opAt(marks, key)
     if (affected !== undefined && endedBy(affected) === undefined) todo.add(affected)
   })
-  const pending: MarkEntry[] = []
   for (const entry of [...todo].sort(compareRanks)) {
     const { start, end, overlaps } = entry.value as MarkOp
-    const isEnded = champGet(ended, dotText(entry)) === true
+    const isEnded = !isInForce(marks, referrers, entry)
     // Only a foreign operation ends a mark that hides others.
     if (budget < 0 || (isEnded && !overlaps)) return undefined
-    const [from, to] = [start === null ? atStart : probeOf(text, start), end && probeOf(text, end)]
+    const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
     if (from === undefined || to === undefined) {
-      if (!isEnded) pending.push(entry)
+      const item = waiting(text, entry)
+      pending = replaceItems(pending, other => compareWaiting(other, item), isEnded ? [] : [item])
       continue
     }
     tree = withBoundary(tree, entry, start, from)
@@ -94,16 +132,7 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
       return isEnded ? winners.filter(other => other !== entry) : withWinner(winners, entry)
     })
   }
-  return budget < 0 ? undefined : { tree, pending, ended }
-}
-
-function dropsElements(older: TextState, newer: TextState): boolean {
-  let drops = false
-  const onlyA = (): void => {
-    drops = true
-  }
-  if (older.root !== newer.root) walkPair(older, newer, adopter(older.writerLogs), { onlyA, onlyB() {}, both() {} })
-  return drops
+  return budget < 0 ? undefined : { tree, pending, referrers }
 }
 
 /** Operations with the same key hide each other. */
@@ -122,12 +151,12 @@ function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly M
 function built([text, marks]: RichTextState): Layout {
   const index = indexMarks(marks)
   const { starts, ends } = placesOfMarks(text.root, index)
-  const pending: MarkEntry[] = []
+  const pending: Waiting[] = []
   const events: { readonly place: number; readonly op: number; readonly anchor: Anchor | null }[] = []
   index.ops.forEach((entry, op) => {
     const { start, end } = entry.value as MarkOp
     const [from, to] = [starts[op] as number, ends[op] as number]
-    if (Number.isNaN(from + to)) pending.push(entry)
+    if (Number.isNaN(from + to)) pending.push(waiting(text, entry))
     if (from < to) events.push({ place: from, op, anchor: start })
     if (from < to && end !== null) events.push({ place: to, op, anchor: end })
   })
@@ -135,7 +164,7 @@ function built([text, marks]: RichTextState): Layout {
   // For each contest, the operations that have begun, ascending by rank. One that is over leaves when it is on top.
   const contests = new Map<unknown, number[]>()
   const boundaries: Boundary[] = []
-  const anchored: MarkEntry[] = []
+  let anchored: Anchored = null
   events.forEach(({ place, op, anchor }, i) => {
     const key = contestOf(index.ops[op] as MarkEntry)
     const stack = contests.get(key) ?? []
@@ -148,14 +177,12 @@ function built([text, marks]: RichTextState): Layout {
     while (stack.length > 0 && (ends[stack.at(-1) as number] as number) <= place) stack.pop()
     if (stack.length === 0) contests.delete(key)
     else contests.set(key, stack)
-    if (anchor?.isAfter) anchored.push(index.ops[op] as MarkEntry)
-    if (events[i + 1]?.place !== place)
-      boundaries.push({
-        anchor,
-        anchored: anchored.splice(0),
-        winners: [...contests.values()].map(ops => index.ops[ops.at(-1) as number] as MarkEntry),
-      })
+    anchored = withAnchored(anchored, index.ops[op] as MarkEntry, anchor)
+    if (events[i + 1]?.place === place) return
+    const winners = [...contests.values()].map(ops => index.ops[ops.at(-1) as number] as MarkEntry)
+    boundaries.push({ anchor, anchored, winners })
+    anchored = null
   })
-  const ended = opsOf(marks).flatMap(entry => endedBy(entry) ?? [])
-  return { tree: boundaryTree(boundaries), pending, ended: champOf(ended.map(key => [key, true] as const)) }
+  const referrers = opsOf(marks).reduce<Referrers>(withReferrer, emptyChamp())
+  return { tree: boundaryTree(boundaries), pending: pending.sort(compareWaiting), referrers }
 }

@@ -52,10 +52,24 @@ export function isWithinRange(state: TextState, inner: MarkOp, outer: MarkOp): b
   return from !== undefined && to !== undefined && from <= 0 && to <= 0
 }
 
-/** Null is the edge of the text that `edge` says: -1 its start, 1 its end. */
 function compareAnchors(state: TextState, a: Anchor | null, b: Anchor | null, edge: -1 | 1): number | undefined {
-  const [x, y] = [a && locate(state, a), b && locate(state, b)]
-  if (x === undefined || y === undefined) return undefined
-  if (x === null || y === null) return (x === null ? edge : 0) - (y === null ? edge : 0)
-  return comparePositions(x.run, x.offset, y.run, y.offset) || Number(a?.isAfter) - Number(b?.isAfter)
+  const [x, y] = [placeOf(state, a, edge), placeOf(state, b, edge)]
+  return x && y && comparePlaces(x, y)
+}
+
+/** The position of an anchor: -1 for the start of the text, 1 for its end, or a side of an element. */
+type Place = -1 | 1 | (Located & Pick<Anchor, 'isAfter'>)
+
+/** Returns the position of an anchor, or `edge` for null. Undefined if the text lacks its element. O(log n). */
+export function placeOf(state: TextState, anchor: Anchor | null, edge: -1 | 1): Place | undefined {
+  if (anchor === null) return edge
+  const element = locate(state, anchor)
+  return element && { run: element.run, offset: element.offset, isAfter: anchor.isAfter }
+}
+
+/** Negative if `a` comes first in the text. */
+export function comparePlaces(a: Place, b: Place): number {
+  if (typeof a === 'number') return typeof b === 'number' ? a - b : a
+  if (typeof b === 'number') return -b
+  return comparePositions(a.run, a.offset, b.run, b.offset) || Number(a.isAfter) - Number(b.isAfter)
 }

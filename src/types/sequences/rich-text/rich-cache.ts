@@ -15,7 +15,7 @@ export interface Cached<Value> {
   readonly value: Value
 }
 
-type Slot = 'layout' | 'text' | 'spans'
+type Slot = 'layout' | 'spans'
 
 const caches = /* @__PURE__ */ new WeakMap<State, { readonly [slot in Slot]?: Cached<unknown> }>()
 

@@ -1,8 +1,10 @@
 /**
- * What an editor has to do to a rich text to get from one version to another.
+ * The steps that take an editor from one version of a rich text to another.
  */
+
 import { type Json, valuesEqual } from '../../../core/codec/value'
 import { eachDifference } from '../../../core/collections/champ-diff'
+import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
 import type { TextState } from '../text/text'
 import { elementChanges, textChanges } from '../text/text-changes'
@@ -77,8 +79,9 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
 /** Returns the ranges of the newer text where retained units may have other marks, ascending by start. */
 function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
   // An operation that both have differs if it is pending in just one.
-  const differing = new Set<MarkEntry | undefined>(layoutOf(older).pending)
-  for (const entry of layoutOf(newer).pending) if (!differing.delete(entry)) differing.add(entry)
+  const [was, is] = [layoutOf(older).pending, layoutOf(newer).pending]
+  const waiting = was === is ? [] : [...unsharedItems(was, is), ...unsharedItems(is, was)]
+  const differing = new Set<MarkEntry | undefined>(waiting.map(({ entry }) => entry))
   eachDifference(older[1], newer[1], (_, old = [], now = []) => {
     for (const entry of [...old, ...now].filter(isLive)) {
       const key = endedBy(entry)

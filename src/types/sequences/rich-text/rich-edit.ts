@@ -1,6 +1,7 @@
 /**
  * The mutators of a rich text: those of a text, with an eye on where marks end, and those of marks.
  */
+
 import { InvariantError, show } from '../../../core/base/error'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
@@ -12,6 +13,8 @@ import { insertDelta } from '../state'
 import { pairStart, setText, type TextEdit, textEdit, viewText, wholeUnits } from '../text/text'
 import { wellFormed } from '../text/unicode'
 import { markedGap } from './mark-gap'
+import { opsLabelled } from './mark-labels'
+import { layoutOf } from './mark-layout'
 import { formatsIn, marksFrom, valueIn, winnersOf } from './mark-lookup'
 import { labelOf, type MarkOp, markOp, type Rule } from './mark-op'
 import { type Located, rangeOf } from './mark-range'
@@ -124,9 +127,10 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     return marksFrom(index < visible ? winnersOf(this.scope.read(), index) : [])
   },
   removeMark(id) {
-    const { scope, kind } = this
-    const { ops } = kind.indexOf(scope.read()[1])
-    for (const entry of ops) if (labelOf(entry) === id) endMark(scope, entry)
+    const { scope } = this
+    const state = scope.read()
+    if (typeof id === 'string')
+      for (const entry of opsLabelled(state[1], layoutOf(state).referrers, id)) endMark(scope, entry)
   },
 }
 

@@ -6,8 +6,7 @@
  * finds it, and comments keep their ids.
  */
 
-import { dotText } from '../../../core/clock/dot'
-import { champOf } from '../../../core/collections/champ'
+import { compareDots, dotText } from '../../../core/clock/dot'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { countLeading } from '../../../core/collections/search'
 import type { Restored, Scope } from '../../contract'
@@ -16,6 +15,8 @@ import { dotAtIndex } from '../span-tree'
 import type { TextState } from '../text/text'
 import { restoreSequence } from '../undo'
 import { type Copy, presentName } from '../undo-copies'
+import { isInForce, opsLabelled, type Referrers, withReferrer } from './mark-labels'
+import { layoutOf, probeOf } from './mark-layout'
 import { formatsIn, indexOfAnchor } from './mark-lookup'
 import {
   type Anchor,
@@ -25,16 +26,16 @@ import {
   labelOf,
   type MarkEntry,
   type MarkOp,
+  type MarkState,
   markOp,
   opAt,
-  opsOf,
 } from './mark-op'
-import { locate, rangeOf } from './mark-range'
-import { indexMarks, placesOfMarks } from './mark-walk'
+import { comparePlaces, locate, placeOf, rangeOf } from './mark-range'
+import { opsBetween } from './mark-search'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
 
-/** Undoes a change. O(spans + m log m) for m operations if it changed marks; otherwise as in a text. */
+/** Undoes a change. For marks it takes O(log m) for each operation on their ranges, and O(1) for each one that has come since. */
 export function inverseRich(
   scope: Scope<RichTextState>,
   before: RichTextState,
@@ -42,7 +43,6 @@ export function inverseRich(
   restored: Restored,
   kind: RichKind,
 ): void {
-  const copies = restoreSequence(textScope(scope, kind), before[0], after[0], restored)
   const written: MarkEntry[] = []
   const removed = new Set<string>()
   eachDifference(before[1], after[1], (key, old, now) => {
@@ -53,27 +53,53 @@ export function inverseRich(
     if (ended === undefined) written.push(is)
     else removed.add(ended)
   })
-  const [text, marks] = scope.read()
+  // The present version keeps its layout, and passes it on to those that the undo makes.
+  const referrers = written.length + removed.size > 0 ? layoutOf(scope.read()).referrers : undefined
+  const copies = restoreSequence(textScope(scope, kind), before[0], after[0], restored)
+  const state = scope.read()
+  const [text, marks] = state
   const moved = (entry: MarkEntry, from: TextState): MarkEntry[] => movedOp(entry, from, text, restored)
-  if (written.length > 0) {
-    const dots = new Set(written.map(entry => dotText(entry)))
-    // A mark that the change only extended stays.
-    const labels = new Set(written.map(labelOf))
-    for (const entry of indexMarks(before[1]).ops) labels.delete(labelOf(entry))
-    for (const entry of indexMarks(marks).ops)
-      if (labels.has(labelOf(entry)) || dots.has(dotText(entry))) endMark(scope, entry)
+  if (referrers !== undefined) {
     // A compaction drops what is covered, and unmarks with nothing beneath them.
-    const dropped = opsOf(after[1]).filter(entry => opAt(marks, dotText(entry)) === undefined)
-    const ops = [...opsOf(marks), ...dropped.flatMap(entry => moved(entry, after[0]))]
+    const gone = written.filter(entry => opAt(marks, dotText(entry)) === undefined)
+    eachDifference(before[1], marks, (_, old, now) => {
+      if (!now?.some(isLive)) gone.push(...(old ?? []).filter(isLive))
+    })
+    const former = gone.reduce(withReferrer, referrers)
+    for (const entry of marksToEnd(written, before[1], marks, former)) endMark(scope, entry)
+    const dropped = gone.filter(entry => opAt(after[1], dotText(entry))).flatMap(entry => moved(entry, after[0]))
+    const dots = new Set(written.map(entry => dotText(entry)))
+    const near = new Set(dropped)
+    for (const entry of [...written, ...dropped.filter(entry => dots.has(dotText(entry)))]) {
+      const { start, end, overlaps } = opOf(entry)
+      const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
+      if (!overlaps && from !== undefined && to !== undefined) opsBetween(state, from, to, near)
+    }
     for (const name of new Set(written.map(entry => opOf(entry).name))) {
-      const rivals = ops.filter(entry => opOf(entry).name === name && !opOf(entry).overlaps)
+      const rivals = [...near].filter(entry => opOf(entry).name === name && !opOf(entry).overlaps)
       uncover(scope, rivals, dots, after)
     }
+    const lost = [...removed].flatMap(key => opAt(before[1], key) ?? [])
+    for (const entry of lost.filter(entry => isInForce(before[1], former, entry)).sort(compareRanks))
+      for (const { value } of moved(entry, before[0])) writeOp(scope, repeated(entry, value as MarkOp), entry.stamp + 1)
   }
-  for (const entry of removed.size === 0 ? [] : indexMarks(before[1]).ops)
-    for (const { value } of removed.has(dotText(entry)) ? moved(entry, before[0]) : [])
-      writeOp(scope, repeated(entry, value as MarkOp), entry.stamp + 1)
   if (before[1].size + marks.size > 0) for (const copy of copies) restyle(scope, before, copy)
+}
+
+/** Returns the overlapping marks that a change wrote, with what has repeated them since. A mark that it only extended stays. */
+function marksToEnd(
+  written: readonly MarkEntry[],
+  before: MarkState,
+  now: MarkState,
+  referrers: Referrers,
+): MarkEntry[] {
+  const found = new Set<MarkEntry>()
+  for (const entry of written.filter(entry => opOf(entry).overlaps)) {
+    const label = labelOf(entry)
+    const isNew = opsLabelled(before, referrers, label).length === 0
+    for (const op of opsLabelled(now, referrers, label)) if (isNew || compareDots(op, entry) === 0) found.add(op)
+  }
+  return [...found].sort(compareRanks)
 }
 
 function opOf(entry: MarkEntry): MarkOp {
@@ -156,16 +182,14 @@ function uncover(
 
 /** Visits the ranges between anchors in order, each with the operations that cover it, ascending by rank. */
 function eachStack(
-  { root }: TextState,
+  text: TextState,
   entries: readonly MarkEntry[],
   visit: (stack: readonly MarkEntry[], start: Anchor | null, end: Anchor | null) => void,
 ): void {
-  const index = indexMarks(champOf(entries.map(entry => [dotText(entry), [entry]] as const)))
-  const { starts, ends } = placesOfMarks(root, index)
-  const events = index.ops.flatMap((entry, i) => {
-    const [from, to] = [starts[i] as number, ends[i] as number]
+  const events = entries.flatMap(entry => {
     const { start, end } = opOf(entry)
-    return from < to
+    const [from, to] = [placeOf(text, start, -1), placeOf(text, end, 1)]
+    return from && to && comparePlaces(from, to) < 0
       ? [
           { place: from, anchor: start, entry },
           { place: to, anchor: end, entry },
@@ -174,8 +198,8 @@ function eachStack(
   })
   const stack: MarkEntry[] = []
   let last: (typeof events)[number] | undefined
-  for (const event of events.sort((a, b) => a.place - b.place || 0)) {
-    if (event.place !== last?.place) {
+  for (const event of events.sort((a, b) => comparePlaces(a.place, b.place))) {
+    if (last === undefined || comparePlaces(event.place, last.place) !== 0) {
       if (last !== undefined) visit(stack, last.anchor, event.anchor)
       last = event
     }

@@ -44,3 +44,25 @@ function joinedSpans(node: Node<string>): string {
   })
   return shown
 }
+
+/** Returns the units `from … to - 1` of the text, without reading the rest. O(log n) after an edit. */
+export function textBetween(state: SequenceState<string>, from: number, to: number): string {
+  return sliceBelow(state.root, from, to) ?? viewText(state).slice(from, to)
+}
+
+function sliceBelow(node: Node<string>, from: number, to: number): string | undefined {
+  if (from <= 0 && to >= node.visible) return textBelow(node)
+  let [shown, at] = ['', 0]
+  for (const { isLive, content, length } of node.spans) {
+    if (isLive && at < to && at + length > from) shown += (content as string).slice(Math.max(0, from - at), to - at)
+    if (isLive) at += length
+  }
+  if (!isWellFormed(shown)) return undefined
+  for (const kid of node.kids) {
+    const part = at < to && at + kid.visible > from ? sliceBelow(kid, from - at, to - at) : ''
+    if (part === undefined) return undefined
+    shown += part
+    at += kid.visible
+  }
+  return shown
+}
