@@ -139,15 +139,6 @@ function word(lanes: Lanes, bits: number): void {
 }
 
 function text(lanes: Lanes, of: string): void {
-  const { length } = of
-  word(lanes, length)
-  // The steps of `word` again: a call for each unit is slow until the engine has compiled this.
-  let { low, high } = lanes
-  for (let i = 0; i < length; i++) {
-    const unit = of.charCodeAt(i)
-    low = Math.imul(low ^ unit, 0x9e3779b1) ^ (low >>> 15)
-    high = Math.imul(high ^ unit, 0x5f356495) ^ (high >>> 13)
-  }
-  lanes.low = low
-  lanes.high = high
+  word(lanes, of.length)
+  for (let i = 0; i < of.length; i++) word(lanes, of.charCodeAt(i))
 }

@@ -70,18 +70,25 @@ function codesOf(counts: Int32Array): Uint8Array {
 }
 
 /** Returns the symbols of a parse, each in 9 bits below its extra bits, and counts how often each occurs. */
-function symbolsOf(bytes: Uint8Array, steps: Int32Array, counts: Int32Array): Int32Array {
-  const symbols = new Int32Array(bytes.length)
-  let count = 0
+function symbolsOf(bytes: Uint8Array, steps: Int32Array, counts: Int32Array): readonly number[] {
+  const symbols: number[] = []
   for (let at = 0; at < bytes.length; ) {
     const step = steps[at] as number
     const length = step & 511
-    if (length > 1) symbols[count++] = numberSymbol(literals, length - matchMin, lengthSplit)
-    symbols[count++] = length > 1 ? numberSymbol(mainSymbols, (step >>> 9) - 1, distanceSplit) : (bytes[at] as number)
+    if (length > 1) addSymbol(symbols, counts, numberSymbol(literals, length - matchMin, lengthSplit))
+    addSymbol(
+      symbols,
+      counts,
+      length > 1 ? numberSymbol(mainSymbols, (step >>> 9) - 1, distanceSplit) : (bytes[at] as number),
+    )
     at += length
   }
-  for (let i = 0; i < count; i++) (counts[(symbols[i] as number) & 511] as number)++
-  return symbols.subarray(0, count)
+  return symbols
+}
+
+function addSymbol(symbols: number[], counts: Int32Array, symbol: number): void {
+  symbols.push(symbol)
+  ;(counts[symbol & 511] as number)++
 }
 
 function numberSymbol(base: number, n: number, split: number): number {
@@ -89,7 +96,7 @@ function numberSymbol(base: number, n: number, split: number): number {
   return base + symbol + ((n & ((1 << extraBits(symbol, split)) - 1)) << 9)
 }
 
-function write(size: number, symbols: Int32Array, codes: Uint8Array): Uint8Array | undefined {
+function write(size: number, symbols: readonly number[], codes: Uint8Array): Uint8Array | undefined {
   // What is written beyond the end is lost, and not wanted.
   const out = new Uint8Array(size)
   let length = 0

@@ -77,7 +77,7 @@ export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): De
   const count = numbers.length / width
   const gaps: GapWalk = { runs: inserted, run: 0, at: 1 }
   const starts = new Array<number | undefined>(others.length + 1)
-  const deletions = new Array<Deletion>(count)
+  const deletions: Deletion[] = []
   for (let i = 0; i < count; i++) {
     const skip = numbers[i] as number
     const head = numbers[count + i] as number
@@ -98,7 +98,7 @@ export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): De
     if (!isRight) reader.refuse('a deletion of elements within bounds', [counter, from, length])
     if (!reader.hasSeenAll(by, counter, counter + dots - 1)) reader.refuse('deletions that were seen', counter)
     starts[who] = from
-    deletions[i] = makeDeletion(counter, dots, id, from, length, shape === 2 ? -1 : 1)
+    deletions.push(makeDeletion(counter, dots, id, from, length, shape === 2 ? -1 : 1))
   }
   for (let i = 0; i < others.length; i++) {
     const id = others[i] as ReplicaId

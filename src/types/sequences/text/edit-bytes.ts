@@ -121,7 +121,9 @@ export function readEdit(
     const others = numbers[at++]
     const other = others === 1 ? ids[(numbers[at++] as number) - 1] : undefined
     if (others !== 0 && (other === undefined || other === writer)) return undefined
-    const size = (numbers[at++] as number) / 2
+    const head = numbers[at++] as number
+    const size = head >> 1
+    if (head !== 2 * size) return undefined
     deletions =
       at + size <= numbers.length ? deletionsIn(numbers, at, size, writer, other, before.counter + 1) : undefined
     at += size
@@ -140,7 +142,9 @@ export function readEdit(
     if (!isChain && how !== leftOfParent && (how !== rightOfParent || (isOwn && parent === next - 1))) return undefined
     if (parentId === undefined || !(parent >= 1 && parent <= counterMax) || (isOwn && parent >= next)) return undefined
     const length = numbers[at++] as number
-    const size = (numbers[at++] as number) / 2
+    const head = numbers[at++] as number
+    const size = head >> 1
+    if (head !== 2 * size) return undefined
     // A long text that packing did not shorten follows its size and a zero.
     if (size >= packMin && (numbers[at++] !== size + 1 || numbers[at++] !== 0)) return undefined
     const content = at <= numbers.length ? textFrom(bytes, offsetOf(bytes, at), size) : undefined
@@ -154,21 +158,22 @@ export function readEdit(
 
 const noDeletions: readonly Deletion[] = []
 
-/** Reads varints up to the first that is not in its shortest form or has more than 49 bits. It stops before any could be packed. */
+/**
+ * Reads varints up to the first that is not in its shortest form, and stops before any could be packed. It also stops at one of
+ * more than 28 bits: a single large number would make the engine compile all code that follows again.
+ */
 function varintsOf(bytes: Uint8Array): number[] {
   const numbers: number[] = []
   let n = 0
-  let scale = 1
-  for (let at = 1; at < bytes.length && at < packMin; at++) {
+  let shift = 0
+  for (let at = 1; at < bytes.length && at < packMin && shift < 28; at++) {
     const byte = bytes[at] as number
-    n += (byte & 0x7f) * scale
-    if (scale > 1 && (byte === 0 || scale > 0x40000000000)) break
-    if (byte >= 0x80) scale *= 128
-    else {
-      numbers.push(n)
-      n = 0
-      scale = 1
-    }
+    if (byte === 0 && shift > 0) break
+    n |= (byte & 0x7f) << shift
+    shift += 7
+    if (byte >= 0x80) continue
+    numbers.push(n)
+    n = shift = 0
   }
   return numbers
 }
@@ -206,7 +211,7 @@ function deletionsIn(
 ): Deletion[] | undefined {
   const count = size / (other === undefined ? 3 : 4)
   if (!Number.isInteger(count) || count < 1) return undefined
-  const deletions = new Array<Deletion>(count)
+  const deletions: Deletion[] = []
   let ownStart = 0
   let otherStart = 0
   for (let i = 0; i < count; i++) {
@@ -220,7 +225,7 @@ function deletionsIn(
     if (i > 0 && length === 1 && grow(deletions[i - 1] as Deletion, deletion) !== null) return undefined
     if (who === 0) ownStart = from
     else otherStart = from
-    deletions[i] = deletion
+    deletions.push(deletion)
   }
   return other !== undefined && otherStart === 0 ? undefined : deletions
 }

@@ -27,13 +27,15 @@ export interface EditDelta extends State {
 
 const EditRecord = /* @__PURE__ */ withPrototype(
   class {
-    #built: State | undefined
+    #built: State | null
 
     constructor(
       readonly writer: ReplicaId,
       readonly deletions: readonly Deletion[],
       readonly piece: Piece<string> | undefined,
-    ) {}
+    ) {
+      this.#built = null
+    }
 
     built(): State {
       this.#built ??= ordinaryDelta(this as unknown as EditDelta)

@@ -35,12 +35,12 @@ export interface Tail extends LazyState {
   /** The visible span of `base` that holds the deleted characters. */
   readonly span: Span<string> | undefined
   /** Returns the ordinary state if it has been built. */
-  folded(): State | undefined
+  folded(): State | null
 }
 
 const TailRecord = /* @__PURE__ */ withPrototype(
   class {
-    #folded: State | undefined
+    #folded: State | null
 
     constructor(
       readonly base: State,
@@ -50,9 +50,11 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       readonly typed: string,
       readonly deleted?: Deletion,
       readonly span?: Span<string>,
-    ) {}
+    ) {
+      this.#folded = null
+    }
 
-    folded(): State | undefined {
+    folded(): State | null {
       return this.#folded
     }
 
@@ -99,7 +101,7 @@ export function withoutCopiedTail(copy: State): State {
 export function textEditor(state: State, owner: object | null): Editor<string> {
   if (!isTail(state)) return edit(state, owner)
   const known = state.folded()
-  return known === undefined ? folding(state, state.base, owner) : edit(known, owner)
+  return known === null ? folding(state, state.base, owner) : edit(known, owner)
 }
 
 function folding({ writer, cursor, typed, deleted }: Tail, base: State, owner: object | null): Editor<string> {
@@ -132,7 +134,7 @@ export function editAtCursor(
   if (count !== 1 || text !== '' || deleted === undefined || (index !== cursor && index !== cursor - 1))
     return undefined
   const { id, from, length } = deleted
-  return editDelta(writer, [deletionOf(counter, id, index < cursor ? from - 1 : from + length, 1)])
+  return editDelta(writer, [deletionOf(counter, id, from + (index < cursor ? -1 : length), 1)])
 }
 
 /** Returns the state after an edit, or undefined if the edit does not continue the tail. */
@@ -145,7 +147,7 @@ export function extended(tail: Tail, { writer, deletions, piece }: EditDelta): T
     if (!follows || counter !== next || deletions.length > 0 || deleted !== undefined) return undefined
     // A text that is read after each keystroke must not be folded from the start of its tail each time.
     const known = tail.folded()
-    const typed = (known === undefined ? tail.typed : '') + piece.content
+    const typed = (known === null ? tail.typed : '') + piece.content
     return new TailRecord(known ?? base, writer, next + length, cursor + length, typed)
   }
   const deletion = deletions[0] as Deletion
