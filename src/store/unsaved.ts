@@ -7,6 +7,7 @@ import { savedOf, shownOf } from '../node/outbox/context'
 import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
 import { namesHeld } from '../node/sync/leaf-fields'
 import { loggedChanges } from '../replica/diff'
+import { loggedDeltas } from '../replica/replica'
 import { StorageError } from './adapter'
 import type { NodeInstance } from './context'
 import { labelOf, type Plan } from './plan'
@@ -39,7 +40,9 @@ export function unsavedError(
     if (count === 0) continue
     writes += count
     isElsewhere &&= contextLeq(missing, known)
-    const { delta } = loggedChanges(plan[of], replica, subtractContexts(replica.seen, missing))
+    const pages = state.outbox[of].follower?.outbox.pages ?? []
+    const log = [...loggedDeltas(replica.log), ...pages.map(page => page.delta)]
+    const { delta } = loggedChanges(plan[of], replica, subtractContexts(replica.seen, missing), log)
     names.push(...namesHeld(plan[of], delta.state).map(field => show(labelOf(plan, field))))
   }
   if (writes === 0) return undefined

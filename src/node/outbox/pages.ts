@@ -9,9 +9,12 @@ import {
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { countReplicas } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logDropFirst, logItems, logPush } from '../../core/collections/log'
+import { type Mark, retain } from '../../replica/chain'
 import { merge } from '../../replica/merge'
-import type { Delta } from '../../replica/replica'
+import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { noLimits } from '../replicated/load'
 import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
@@ -85,14 +88,48 @@ export function withPage(outbox: Outbox, page: Page): Outbox {
   }
 }
 
-/** Joins at least one entry. */
+/** Joins at least one entry. The changes of one writer in a row need no context between the first and the last. */
 export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]): Delta<AnyCrdt> {
-  // By halves, because each merge copies the insertions that wait for their neighbors. Appending to a few entries is quicker.
-  const join = (from: number, to: number): Delta<AnyCrdt> => {
-    const middle = to - from > 16 ? (from + to) >> 1 : to - 1
-    return middle === from ? (entries[from] as Entry).delta : merge(type, join(from, middle), join(middle, to))
-  }
-  return join(0, entries.length)
+  const deltas = entries.map(({ delta }) => delta)
+  const marks = marksInRow(deltas)
+  if (marks === undefined) return joinAll(deltas, (a, b) => merge(type, a, b))
+  const id = deltas[0]?.seen.ids[0] as ReplicaId
+  const { counter, stamp } = marks.at(-1) as Mark
+  const runs = [(marks[0] as Mark).counter + 1, counter]
+  const seen = { ids: [id], values: [runs] }
+  const none = emptyContext()
+  const state = joinAll(
+    deltas.map(({ state }) => state),
+    (a, b) => type.join(a, b, none, none, null),
+  )
+  const ahead = subtractContexts(
+    joinAll(
+      deltas.map(({ ahead }) => ahead),
+      joinContexts,
+    ),
+    seen,
+  )
+  return makeDelta<AnyCrdt>(true, seen, ahead, { ids: seen.ids, values: [retain(id, marks, runs)] }, stamp, state)
+}
+
+/** Returns the marks before, between and after several changes, if each was made right after the previous one. */
+function marksInRow(deltas: readonly Delta<AnyCrdt>[]): readonly Mark[] | undefined {
+  const marks = deltas[0]?.chains.values[0]?.slice(0, 1) ?? []
+  const isRow = deltas.every(({ names, seen, chains, stamp }, at) => {
+    const own = countReplicas(seen) === 1 ? chains.values[0] : undefined
+    const before = marks[at] as Mark
+    if (!names || own?.length !== 2 || own[0] !== before || seen.values[0]?.[0] !== before.counter + 1) return false
+    return stamp === own[1]?.stamp && stamp > before.stamp && marks.push(own[1])
+  })
+  return isRow && deltas.length > 1 ? marks : undefined
+}
+
+/** Joins by halves, because each join copies the insertions that wait for their neighbors. Appending to a few items is quicker. */
+function joinAll<Item>(items: readonly Item[], join: (a: Item, b: Item) => Item, from = 0, to = items.length): Item {
+  const middle = to - from > 16 ? (from + to) >> 1 : to - 1
+  return middle === from
+    ? (items[from] as Item)
+    : join(joinAll(items, join, from, middle), joinAll(items, join, middle, to))
 }
 
 /** @param schemas reads pages that another version of the schema has stored. */

@@ -11,6 +11,7 @@ import { DecodeError } from '../../core/codec/decode-error'
 import { readContext, writeContext } from '../../core/codec/replica-map'
 import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
+import { emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { NodeStart } from '../node-event'
@@ -124,10 +125,11 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
 
 /** Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once. */
 function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
-  const { outbox } = followerOf(context, of)
+  const { outbox, shown } = followerOf(context, of)
   const { recent, pages } = outbox
   if (recent.length >= earlyPageEntries && pages.length < earlyPagesMax && context.outbox.upstream === undefined)
-    setFollower(context, of, { outbox: paged(type, outbox) })
+    // The page stands for the log too, whose deltas the garbage collector would copy again and again.
+    setFollower(context, of, { outbox: paged(type, outbox), shown: replicaOf(shown.id, shown, emptyDeltaLog()) })
   return followerOf(context, of).outbox
 }
 
