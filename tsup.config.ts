@@ -6,6 +6,8 @@ export default defineConfig({
   tsconfig: 'tsconfig.build.json',
   format: 'esm',
   target: 'es2022',
+  // Not every minifier shortens the long form.
+  define: { 'Number.POSITIVE_INFINITY': 'Infinity' },
   splitting: false,
   removeNodeProtocol: false,
   silent: true,

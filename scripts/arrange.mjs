@@ -5,12 +5,24 @@
 import { parseAst } from 'rollup/parseAst'
 import { reach } from './statements.mjs'
 
-/** Paths below src/, each next to those with similar code. The longest match counts. */
+const inFolder = (folder, ...lines) => lines.flatMap(line => line.split(' ')).map(start => folder + start)
+
+/** The starts of paths below src/, each next to those with similar code. The longest match counts, and `*` is the rest of a folder. */
 const order = [
-  ...['core/collections/', 'core/clock/', 'core/codec/', 'types/', 'replica/'],
-  ...['node/sync/', 'node/wire/', 'node/outbox/', 'node/replicated/', 'node/', 'guarantees/'],
-  ...['store/report', 'store/receipts', 'store/verbs', 'store/exported', 'store/make-', 'store/', 'store/connections/'],
-]
+  ...inFolder('types/sequences/', 'span-tree run-index'),
+  ...inFolder('core/', 'collections/ clock/ codec/ codec/size-writer codec/hash-writer codec/byte-writer codec/value'),
+  ...['types/', 'replica/'],
+  ...inFolder(
+    'types/sequences/',
+    'columns deletion-columns read-tree write read revival-codec * compact history drop state join pending since',
+    'revi tombstones revoke undo cut run span editor integrate text/ delete-log',
+  ),
+  ...['node/sync/', 'node/wire/'],
+  ...inFolder('node/outbox/', 'message-codec entry contacts queries state context shown stall records *'),
+  ...inFolder('node/outbox/', 'submit receive part takeover transfer'),
+  ...['node/replicated/', 'node/', 'guarantees/'],
+  ...inFolder('store/', 'report receipts verbs exported make- * connections/ supervisor connections/link'),
+].map(start => start.replace('*', ''))
 
 const rankOf = ({ source }) =>
   order.indexOf(
@@ -24,7 +36,7 @@ const bySource = (a, b) => rankOf(a) - rankOf(b) || Number(a.source > b.source) 
 /** Takes statements in the compiler's order. In the result, each follows all that it may need while the file loads. */
 export function arrange(statements) {
   const nodes = new Map(statements.map(statement => [statement, parseAst(statement.text).body[0]]))
-  const earlier = new Set(statements.filter(statement => nodes.get(statement).type === 'FunctionDeclaration'))
+  const earlier = new Set(statements.filter(statement => isFunction(nodes.get(statement))))
   const needs = new Map()
   for (const statement of statements) {
     needs.set(
@@ -39,7 +51,7 @@ export function arrange(statements) {
     const at = waiting.findIndex(statement => needs.get(statement).every(each => placed.has(each)))
     placed.add(waiting.splice(at, 1)[0])
   }
-  return [...placed].map(statement => ({ ...statement, text: asArrow(nodes.get(statement), statement.text) }))
+  return [...placed].map(statement => ({ ...statement, text: withArrows(nodes.get(statement), statement.text) }))
 }
 
 /** A statement that calls something, or reads a property, may run any code that it reaches. Others only read variables. */
@@ -49,12 +61,34 @@ function neededToLoad(statement, node) {
   return statement.needs.filter(({ names }) => running.some(({ name }) => names.includes(name)))
 }
 
-function asArrow(node, text) {
-  const needsOwnScope = ({ type, name }) => type === 'ThisExpression' || type === 'MetaProperty' || name === 'arguments'
-  if (node.type !== 'FunctionDeclaration' || node.generator || nodesIn(node).some(needsOwnScope)) return text
-  const parameters = text.slice(node.id.end, node.body.start)
-  return `var ${node.id.name} = ${node.async ? 'async ' : ''}${parameters}=> ${text.slice(node.body.start)};`
+/** Rewrites the function declarations of a statement, also the inner ones. */
+function withArrows(statement, text) {
+  const nodes = nodesIn(statement)
+  const constructors = nodes.map(node => (node.type === 'NewExpression' ? node.callee : node.superClass)?.name)
+  const inner = nodes.flatMap(({ type, body }) => (/Function/.test(type) ? unhoistedIn(body) : []))
+  const arrows = [statement, ...inner].filter(node => canBeArrow(node) && !constructors.includes(node.id.name))
+  const edits = arrows.flatMap(({ start, id, async, body, end }) => [
+    [start, id.end, `var ${id.name} = ${async ? 'async ' : ''}`],
+    [body.start, body.start, '=> '],
+    [end, end, ';'],
+  ])
+  return edits
+    .sort(([a], [b]) => b - a)
+    .reduce((result, [from, to, code]) => result.slice(0, from) + code + result.slice(to), text)
 }
+
+/** Returns the statements of a function's body that come before the first use of a function that it declares. */
+function unhoistedIn({ type, body }) {
+  if (type !== 'BlockStatement') return []
+  const names = body.filter(isFunction).map(({ id }) => id.name)
+  if (names.length === 0) return []
+  const firstUse = body.findIndex(node => !isFunction(node) && nodesIn(node).some(({ name }) => names.includes(name)))
+  return body.slice(0, firstUse)
+}
+
+const isFunction = ({ type }) => type === 'FunctionDeclaration'
+const needsOwnScope = ({ type, name }) => type === 'ThisExpression' || type === 'MetaProperty' || name === 'arguments'
+const canBeArrow = node => isFunction(node) && !node.generator && !nodesIn(node).some(needsOwnScope)
 
 /** Returns the nodes of a syntax tree, without those inside the `skipped` types. */
 function nodesIn(node, skipped, found = []) {
