@@ -1,10 +1,12 @@
 /**
  * Reads and writes maps by replica id, such as causal contexts: rows ascending strictly by id.
  */
+
 import type { CausalContext, Runs } from '../clock/causal-context'
 import { counterMax } from '../clock/dot'
 import type { ReplicaId } from '../clock/replica-id'
 import { type ReplicaMap, sortedReplicaMap } from '../clock/replica-map'
+import type { VersionVector } from '../clock/version-vector'
 import type { Reader, Writer } from './format'
 
 export function writeReplicaMap<Value>(
@@ -34,6 +36,18 @@ export function readReplicaMap<Value>(reader: Reader, read: (id: ReplicaId) => V
     }),
   )
   return sortedReplicaMap(ids, values)
+}
+
+export function writeVector(writer: Writer, vector: VersionVector): void {
+  writeReplicaMap(writer, vector, counter => writer.uint(counter))
+}
+
+export function readVector(reader: Reader): VersionVector {
+  return readReplicaMap(reader, () => {
+    const counter = reader.uint()
+    if (counter === 0 || counter > counterMax) reader.refuse('a counter from 1 to 2^50 - 1', counter)
+    return counter
+  })
 }
 
 export function writeContext(writer: Writer, context: CausalContext): void {

@@ -4,12 +4,9 @@
 
 import type { CausalContext } from '../../core/clock/causal-context'
 import { versionOf } from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { compareVersions } from '../../core/clock/version-vector'
-import type { ByteReader } from '../../core/codec/byte-reader'
-import type { ByteWriter } from '../../core/codec/byte-writer'
-import { readContext, readReplicaMap, writeContext, writeReplicaMap } from '../../core/codec/replica-map'
+import { readContext, readVector, writeContext, writeVector } from '../../core/codec/replica-map'
 import type { ClassMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { MessageOf, SyncMessage } from '../sync/sync-message'
@@ -102,18 +99,6 @@ function readSaved(from: BlobReader, seen: CausalContext): VersionVector {
   const saved = readVector(from.head)
   if (compareVersions(saved, all) === 'equal') from.head.refuse('1 for all that was seen', 0)
   return saved
-}
-
-export function writeVector(head: ByteWriter, vector: VersionVector): void {
-  writeReplicaMap(head, vector, counter => head.uint(counter))
-}
-
-export function readVector(head: ByteReader): VersionVector {
-  return readReplicaMap(head, () => {
-    const counter = head.uint()
-    if (counter === 0 || counter > counterMax) head.refuse('a counter from 1 to 2^50 - 1', counter)
-    return counter
-  })
 }
 
 type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>

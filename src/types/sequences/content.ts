@@ -3,6 +3,7 @@
  */
 
 import type { CausalContext } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
 import type { VersionVector } from '../../core/clock/version-vector'
 import type { Reader, Writer } from '../../core/codec/format'
 import { packer } from '../../core/codec/pack'
@@ -60,7 +61,7 @@ export interface PatchCollector<C> {
 }
 
 /**
- * The steps of join, since and compact that only lists of children need; `list-patches.ts` describes each. Shared code calls
+ * The steps of join and since that only lists of children need; `list-patches.ts` describes each. Shared code calls
  * them through the rules, so that a program with only texts does not ship them.
  */
 interface PatchSteps<C extends Content> {
@@ -83,9 +84,9 @@ interface PatchSteps<C extends Content> {
   joinedFresh(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C>
   joinedAbsent(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C> | null
   patchPlaced(editor: Editor<C>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean
+  placePatches(editor: Editor<C>, id: ReplicaId, from: number, to: number): void
   forgetPatches(editor: Editor<C>, span: Span<C>): void
   replaceContent(editor: Editor<C>, span: Span<C>): void
-  mapElements(state: SequenceState<C>, change: (content: C) => C): SequenceState<C>
   patchesSince(newer: SequenceState<C>, older: SequenceState<C>, gap: Gap): PatchCollector<C>
 }
 
@@ -103,14 +104,12 @@ export interface ElementRules<C extends Content> extends PatchSteps<C> {
   holding(state: unknown): C
   /** So many entries that hold nothing. */
   blank(length: number): C
-  /** The delta that removes what a delta for an element that is not placed wrote. */
-  clear(delta: unknown): unknown
+  /** The patches that remove what these wrote, but for the elements that are `deleted` anyway. */
+  clearPatches(patches: readonly Patch[], deleted: CausalContext): readonly Patch[]
+  writePatches(writer: Writer, patches: readonly Patch[]): void
+  readPatches(reader: Reader): readonly Patch[]
   /** What an entry holds of which nothing is known, and a delta that says nothing. */
   readonly nothing: unknown
-  /** The content without what is kept only for changes concurrent with the dots of `horizon`. */
-  compact(content: C, horizon: CausalContext): C
-  /** The content without what is kept only for time travel. */
-  withoutHistory(content: C): C
 }
 
 /** Whether the absence of something on the other side may remove it from this one. */

@@ -8,8 +8,6 @@
 import {
   addRange,
   type CausalContext,
-  type CollectedDots,
-  collectDot,
   hasSeen,
   joinContexts,
   sameContexts,
@@ -22,13 +20,13 @@ import { mapReplicas } from '../../core/clock/replica-map'
 import type { Seen } from '../contract'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
-import { partOfPiece } from './integrate'
+import { partOfPiece, pieceOf } from './integrate'
 import { eachRange, piecesOf } from './pending'
-import { type Run, right, rootRun } from './run'
+import type { Run } from './run'
 import { runIndexOf } from './run-index'
 import { appendSpan, type Content, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makePending, makePiece, type Patch, type Piece } from './state'
+import { makePending, type Patch, type Piece } from './state'
 import { within } from './tombstones'
 
 /** Drops the elements of a context. O(n). */
@@ -40,24 +38,17 @@ export function dropElements<C extends Content>(
   rules: ElementRules<C> | null = null,
 ): void {
   flush(editor)
-  const spans: Span<C>[] = []
-  let found: CollectedDots
+  let isFound = false
+  let kept: Span<C>[] = []
   const orphans: Piece<C>[] = []
   const held: Patch[] = []
   let cut = dots
   eachSpan(editor.path.root, span => {
-    const first = span.run.start + span.offset
-    const last = first + span.length - 1
-    const goes = within(dots, span.run.id, first, last)
-    const left = subtractRuns([first, last], goes)
-    eachRange(goes, (from, to) => {
-      found = collectDot(found, span.run.id, from, to)
-    })
-    for (let i = 0; i < left.length; i += 2)
-      spans.push(partOf(span, (left[i] as number) - first, (left[i + 1] as number) - first + 1))
+    const left = unseenParts(span, dots)
+    isFound ||= left[0] !== span
+    for (const part of left) kept.push(part)
   })
   // What hangs on something dropped, directly or not, has no place.
-  let kept = spans
   for (let before = -1; before !== kept.length; ) {
     before = kept.length
     const stays: Span<C>[] = []
@@ -65,12 +56,7 @@ export function dropElements<C extends Content>(
       if (hasParentIn(span, cut)) {
         const { run, offset, length } = span
         // A pending element holds no replicated data: that waits as a patch.
-        const content = rules === null || span.content === null ? span.content : rules.blank(length)
-        orphans.push(
-          offset === 0
-            ? makePiece(run.id, run.start, length, parentOf(run).id, parentOf(run).counter, run.side, content)
-            : makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content),
-        )
+        orphans.push(pieceOf(span, span.content === null ? null : rules))
         if (rules !== null && span.isLive)
           (span.content as readonly unknown[]).forEach((delta, i) => {
             if (delta !== rules.nothing) held.push({ id: run.id, counter: run.start + offset + i, delta })
@@ -82,7 +68,7 @@ export function dropElements<C extends Content>(
   }
   const merged: Span<C>[] = []
   for (const span of kept) appendSpan(merged, span)
-  if (found !== undefined || orphans.length > 0) {
+  if (isFound || orphans.length > 0) {
     editor.path.root = treeOf(merged)
     const runs = new Map<ReplicaId, Set<Run>>()
     for (const { run } of merged) {
@@ -97,22 +83,15 @@ export function dropElements<C extends Content>(
     editor.id = null
   }
   const { gone, lost, dropped, patches } = editor.pending
-  const pieces: Piece<C>[] = []
-  for (const piece of [...piecesOf(editor.pending), ...orphans]) {
-    const { id, counter, length } = piece
-    const end = counter + length - 1
-    const goes = within(dots, id, counter, end)
-    const left = subtractRuns([counter, end], goes)
-    for (let i = 0; i < left.length; i += 2)
-      pieces.push(partOfPiece(piece, (left[i] as number) - counter, (left[i + 1] as number) - counter + 1))
-    eachRange(goes, (from, to) => {
-      found = collectDot(found, id, from, to)
-    })
-  }
-  pieces.sort((a, b) => (a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1))
+  const pieces = [...piecesOf(editor.pending), ...orphans].flatMap(piece => {
+    const left = unseenPieces(piece, dots)
+    isFound ||= left[0] !== piece
+    return left
+  })
+  pieces.sort(compareDots)
   // What one of the sides has seen is dropped by its absence.
   const rest = subtractContexts(subtractContexts(joinContexts(dropped, dots), seenByA), seenByB)
-  if (found === undefined && orphans.length === 0 && sameContexts(rest, dropped)) return
+  if (!isFound && orphans.length === 0 && sameContexts(rest, dropped)) return
   editor.pending = makePending(
     null,
     pieces,
@@ -126,14 +105,33 @@ export function dropElements<C extends Content>(
   )
 }
 
-function parentOf({ parent, parentOffset }: Run): { readonly id: Run['id']; readonly counter: number } {
-  const run = parent as Run
-  return { id: run.id, counter: run === rootRun ? 0 : run.start + parentOffset }
+/** Returns true if the first element of a span hangs on one of these dots. */
+export function hasParentIn<C extends Content>(span: Span<C>, dots: CausalContext): boolean {
+  const { parentId, parentCounter } = pieceOf(span, null)
+  return hasSeen(dots, parentId, parentCounter)
 }
 
-/** Returns true if the first element of a span hangs on one of these dots. */
-export function hasParentIn({ run, offset }: Span<unknown>, dots: CausalContext): boolean {
-  if (offset > 0) return hasSeen(dots, run.id, run.start + offset - 1)
-  const { id, counter } = parentOf(run)
-  return counter > 0 && hasSeen(dots, id, counter)
+/** The parts of a span that a context does not hold: the span itself if it holds none. */
+export function unseenParts<C extends Content>(span: Span<C>, seen: CausalContext): Span<C>[] {
+  return unseen(seen, span.run.id, span.run.start + span.offset, span, partOf)
+}
+
+/** The same for a piece. */
+export function unseenPieces<C extends Content>(piece: Piece<C>, seen: CausalContext): Piece<C>[] {
+  return unseen(seen, piece.id, piece.counter, piece, partOfPiece)
+}
+
+function unseen<Whole extends { readonly length: number }>(
+  seen: CausalContext,
+  id: ReplicaId,
+  first: number,
+  whole: Whole,
+  slice: (whole: Whole, from: number, to: number) => Whole,
+): Whole[] {
+  const last = first + whole.length - 1
+  const parts: Whole[] = []
+  eachRange(subtractRuns([first, last], within(seen, id, first, last)), (from, to) => {
+    parts.push(slice(whole, from - first, to - first + 1))
+  })
+  return parts
 }

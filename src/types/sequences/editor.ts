@@ -284,35 +284,41 @@ function deleteDots<C extends Content>(
   return deletion
 }
 
-/** Makes elements of the span at the path, which show, tombstones, merged with neighbours where they go on. */
+/** Makes elements of the span at the path, which show, tombstones. */
 export function markDeleted<C extends Content>(path: Path<C>, from: number, length: number, keeps: boolean): void {
+  const { content } = spanAt(path)
+  replacePart(path, from, length, false, keeps && content !== null ? (content.slice(from, from + length) as C) : null)
+}
+
+/** Sets whether elements of the span at the path show and what they hold. They merge with neighbours where they go on. */
+export function replacePart<C extends Content>(
+  path: Path<C>,
+  from: number,
+  length: number,
+  isLive: boolean,
+  content: C | null,
+): void {
   const span = spanAt(path)
   let at = path.at[path.depth] as number
   const to = from + length
-  const { run, offset, content } = span
-  let dead = makeSpan(
-    run,
-    offset + from,
-    length,
-    false,
-    keeps && content !== null ? (content.slice(from, to) as C) : null,
-  )
+  let part = makeSpan(span.run, span.offset + from, length, isLive, content)
   const before = from > 0 ? partOf(span, 0, from) : null
   const after = to < span.length ? partOf(span, to, span.length) : null
   let drop = 1
   const previous = before === null ? spanBefore(path) : undefined
-  if (previous !== undefined && continues(previous, dead)) {
-    dead = joined(previous, dead)
+  if (previous !== undefined && continues(previous, part)) {
+    part = joined(previous, part)
     at--
     drop++
   }
   const next = after === null ? spanAfter(path) : undefined
-  if (next !== undefined && continues(dead, next)) {
-    dead = joined(dead, next)
+  if (next !== undefined && continues(part, next)) {
+    part = joined(part, next)
     drop++
   }
-  if (before === null) splice(path, at, drop, dead, after, null, -length)
-  else splice(path, at, drop, before, dead, after, -length)
+  const gained = (isLive ? length : 0) - (span.isLive ? length : 0)
+  if (before === null) splice(path, at, drop, part, after, null, gained)
+  else splice(path, at, drop, before, part, after, gained)
 }
 
 /** Whether an element is placed; the editor's path then points at it. */

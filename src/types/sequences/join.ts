@@ -14,7 +14,6 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-  subtractRuns,
 } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../../core/clock/replica-map'
@@ -30,9 +29,9 @@ import {
   partOfDeletion,
   withoutDeletions,
 } from './delete-log'
-import { dropElements, hasParentIn } from './drop'
+import { dropElements, hasParentIn, unseenParts, unseenPieces } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
-import { partOfPiece, placePiece, seekPlace } from './integrate'
+import { placePiece, seekPlace } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
 import { joinRevivals, sameItems, unsharedRevivals } from './revival'
 import { differingElements, revive, withRevivals } from './revive'
@@ -221,9 +220,7 @@ function missingParents<C extends Content>(
     fresh.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })),
   )
   const skipped = subtractContexts(offered, subtractContexts(offered, absent))
-  return fresh.some(span => [...unseenParts(span, skipped)].some(part => hasParentIn(part, skipped)))
-    ? skipped
-    : undefined
+  return fresh.some(span => unseenParts(span, skipped).some(part => hasParentIn(part, skipped))) ? skipped : undefined
 }
 
 /** The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their parent. */
@@ -298,7 +295,7 @@ function joinPending<C extends Content>(
   if (removes(seenByB, editor) && editor.pending.pieces.length > 0) {
     const seen = settledDots(seenByB, b)
     const own = itemsOf(editor.pending.pieces)
-    const left = own.flatMap(piece => [...unseenPieces(piece, seen)])
+    const left = own.flatMap(piece => unseenPieces(piece, seen))
     if (!sameItems(left, own, Object.is)) withPending(editor, { byParent: null, pieces: left })
   }
   const known = editor.pending.dropped
@@ -330,28 +327,12 @@ function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
   return floor.ids.length > 0 && !touchesOnlyNamed(seen)
 }
 
-/** The parts of a span that a context does not hold. */
-function* unseenParts<C extends Content>(span: Span<C>, seen: CausalContext): IterableIterator<Span<C>> {
-  const first = span.run.start + span.offset
-  const runs = subtractRuns([first, first + span.length - 1], within(seen, span.run.id, first, first + span.length - 1))
-  for (let i = 0; i < runs.length; i += 2)
-    yield partOf(span, (runs[i] as number) - first, (runs[i + 1] as number) - first + 1)
-}
-
 /** The dots of a span that a context holds. */
 function seenPart<C>(span: Span<C>, seen: CausalContext): CausalContext {
   const { id, start } = span.run
   const first = start + span.offset
   const runs = within(seen, id, first, first + span.length - 1)
   return runs.length === 0 ? emptyContext() : { ids: [id], values: [runs] }
-}
-
-/** The parts of a piece that a context does not hold. */
-function* unseenPieces<C extends Content>(piece: Piece<C>, seen: CausalContext): IterableIterator<Piece<C>> {
-  const { id, counter, length } = piece
-  const runs = subtractRuns([counter, counter + length - 1], within(seen, id, counter, counter + length - 1))
-  for (let i = 0; i < runs.length; i += 2)
-    yield partOfPiece(piece, (runs[i] as number) - counter, (runs[i + 1] as number) - counter + 1)
 }
 
 /**

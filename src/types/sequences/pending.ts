@@ -19,7 +19,7 @@ import { right } from './run'
 import { appended, type Content, concatenated, spanLengthMax } from './span'
 import { isEmptyTree } from './span-tree'
 import { goneOf, makePending, makePiece, type Pending, type Piece } from './state'
-import { type Elements, markAllDeleted, markRangeDeleted, patchesWithin, within } from './tombstones'
+import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
 
 /** The pending parts with some of them replaced. */
 export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
@@ -55,14 +55,7 @@ export function applyPending<C extends Content>(
       eachRange(within(lost, id, from, to), (low, high) => markRangeDeleted(editor, id, low, high, false))
     }
   }
-  if (rules !== null && patches.length > 0) {
-    const [waiting, rest] = patchesWithin(patches, id, from, to)
-    if (waiting.length > 0) {
-      withPending(editor, { patches: rest })
-      // They hold nothing yet, and the patches of both sides are joined already.
-      for (const patch of waiting) rules.patchPlaced(editor, patch, emptyContext(), emptyContext())
-    }
-  }
+  if (patches.length > 0) rules?.placePatches(editor, id, from, to)
 }
 
 /** Selects, among disjoint ranges of elements that ascend, those that have one of `from … to`. */

@@ -2,7 +2,7 @@
  * Reads what `write.ts` writes, trusting nothing.
  */
 
-import { type CausalContext, sameContexts } from '../../core/clock/causal-context'
+import { sameContexts } from '../../core/clock/causal-context'
 import { compareDots, counterMax } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import {
@@ -12,10 +12,10 @@ import {
   getOf,
   mapReplicas,
   type ReplicaMap,
-  sortedReplicaMap,
 } from '../../core/clock/replica-map'
 import { unzigzag } from '../../core/codec/byte-format'
 import type { Reader } from '../../core/codec/format'
+import { readContext, readReplicaMap, readVector } from '../../core/codec/replica-map'
 import type { ContentKind } from './content'
 import { type DeleteLog, firstDot } from './delete-log'
 import { readDeletions } from './deletion-columns'
@@ -34,7 +34,6 @@ import {
   makeState,
   noPending,
   noWriterLog,
-  type Patch,
   type Piece,
   pendingPieces,
   type SequenceState,
@@ -42,40 +41,37 @@ import {
 } from './state'
 import { hangs, noteGone, parts } from './write'
 
-/** Reads a state; `readPatch` reads what is known of an element that is not placed. */
-export function readSequence<C extends Content>(
-  reader: Reader,
-  kind: ContentKind<C>,
-  readPatch: (reader: Reader) => unknown,
-): SequenceState<C> {
+export function readSequence<C extends Content>(reader: Reader, kind: ContentKind<C>): SequenceState<C> {
   const state = reader.tuple(() => {
     const flags = reader.uint()
     if (flags > 255) reader.refuse('flags of the parts of a sequence', flags)
-    const rest = readParts(reader, flags % parts.revivals, kind, readPatch)
+    const rest = readParts(reader, flags % parts.revivals, kind)
     return flags < parts.revivals ? rest : readRevivals(reader, rest, kind)
   })
   noteGone(state, (id, from, to) => reader.gone(id, from, to))
   return state
 }
 
-function readParts<C extends Content>(
-  reader: Reader,
-  flags: number,
-  kind: ContentKind<C>,
-  readPatch: (reader: Reader) => unknown,
-): SequenceState<C> {
+function readParts<C extends Content>(reader: Reader, flags: number, kind: ContentKind<C>): SequenceState<C> {
   if (flags === 0) return emptyState()
   const has = (part: keyof typeof parts): boolean => (flags & parts[part]) !== 0
-  const floor = has('floor') ? readFloor(reader) : emptyReplicaMap<number>()
+  const floor = has('floor') ? filled(reader, readVector(reader)) : emptyReplicaMap<number>()
   const tree = has('tree') ? readTree(reader, kind) : null
   const deletes = has('deletions')
-    ? readById(reader, by => readDeletions(reader, by, tree === null ? [] : tree.inserted(by)))
+    ? filled(
+        reader,
+        readReplicaMap(reader, by => readDeletions(reader, by, tree === null ? [] : tree.inserted(by))),
+      )
     : emptyReplicaMap<DeleteLog>()
   const pieces = has('pieces') ? readPieces(reader, kind) : []
-  const lost = has('lost') ? readRanges(reader) : emptyReplicaMap<readonly number[]>()
-  const dropped = has('dropped') ? readRanges(reader) : emptyReplicaMap<readonly number[]>()
-  const patches = has('patches') ? readPatches(reader, readPatch) : []
-  const writerLogs = withDeletes(emptyReplicaMap<WriterLog>(), deletes)
+  const lost = has('lost') ? filled(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
+  const dropped = has('dropped') ? filled(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
+  const patches = has('patches')
+    ? (kind.rules?.readPatches(reader) ?? reader.refuse('a sequence without patches', flags))
+    : []
+  const writerLogs = has('deletions')
+    ? mapReplicas(deletes, log => ({ runs: noWriterLog().runs, deletes: log }))
+    : emptyReplicaMap<WriterLog>()
   // Most deltas: nothing that could have a place, or an effect on something else.
   if ((flags & ~(parts.deletions | parts.pieces)) === 0 && pieces.every(({ parentCounter }) => parentCounter > 0))
     return makeState(emptyTree<C>(), writerLogs, pieces.length === 0 ? noPending<C>() : pendingPieces(pieces), floor)
@@ -111,48 +107,9 @@ function readParts<C extends Content>(
   return state
 }
 
-function withDeletes(writerLogs: ReplicaMap<WriterLog>, deletes: ReplicaMap<DeleteLog>): ReplicaMap<WriterLog> {
-  if (countReplicas(deletes) === 0) return writerLogs
-  return mapReplicas(deletes, log => ({ runs: noWriterLog().runs, deletes: log }))
-}
-
-/** Reads ids that ascend, each with what `read` makes of it. */
-function readById<Value>(reader: Reader, read: (id: ReplicaId) => Value): ReplicaMap<Value> {
-  const ids: ReplicaId[] = []
-  const values = reader.list(() =>
-    reader.tuple(() => {
-      const id = reader.id()
-      const last = ids.at(-1)
-      if (last !== undefined && last >= id) reader.refuse('replica ids in ascending order', id)
-      ids.push(id)
-      return read(id)
-    }),
-  )
-  if (ids.length === 0) reader.refuse('at least one entry', 0, 'non-canonical')
-  return sortedReplicaMap(ids, values)
-}
-
-function readFloor(reader: Reader): ReplicaMap<number> {
-  return readById(reader, () => {
-    const counter = reader.uint()
-    if (counter < 1 || counter > counterMax) reader.refuse('a dot counter from 1 to 2^50 - 1', counter)
-    return counter
-  })
-}
-
-function readRanges(reader: Reader): CausalContext {
-  return readById(reader, () => {
-    let last = 0
-    const runs = reader.list(i => {
-      const end = reader.after(last)
-      if (end < last + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2) || end > counterMax)
-        reader.refuse('ranges that ascend and do not touch', end)
-      last = end
-      return end
-    })
-    if (runs.length === 0 || runs.length % 2 === 1) reader.refuse('ranges with two ends', runs.length)
-    return runs
-  })
+/** An empty part is left out. */
+function filled<Value>(reader: Reader, map: ReplicaMap<Value>): ReplicaMap<Value> {
+  return countReplicas(map) > 0 ? map : reader.refuse('at least one entry', 0, 'non-canonical')
 }
 
 function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Piece<C>[] {
@@ -197,19 +154,4 @@ function readPiece<C extends Content>(reader: Reader, id: ReplicaId, counter: nu
   if (!isBare && kind.rules !== null) reader.unfold(length)
   const content = isBare ? null : kind.rules === null ? kind.read(reader, length) : kind.rules.blank(length)
   return makePiece(id, counter, length, parentId, parentCounter, how === hangs.left ? left : right, content)
-}
-
-function readPatches(reader: Reader, readPatch: (reader: Reader) => unknown): Patch[] {
-  let last: Patch | undefined
-  const patches = reader.list(() =>
-    reader.tuple(() => {
-      const patch = { id: reader.id(), counter: reader.uint(), delta: readPatch(reader) }
-      if (patch.counter < 1 || patch.counter > counterMax || (last !== undefined && compareDots(last, patch) >= 0))
-        reader.refuse('patches in ascending order', patch.counter)
-      last = patch
-      return patch
-    }),
-  )
-  if (patches.length === 0) reader.refuse('at least one patch', 0, 'non-canonical')
-  return patches
 }

@@ -18,7 +18,7 @@ import { getOf } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
 import { partOfDeletion } from './delete-log'
 import { eachDeletionNear } from './deletion-search'
-import { type Editor, edit, finish } from './editor'
+import { type Editor, edit, finish, replacePart } from './editor'
 import { eachRange } from './pending'
 import {
   awaitedBy,
@@ -37,7 +37,7 @@ import {
 import { type Content, partOf, type Span, spanLengthMax } from './span'
 import { spanAt } from './span-tree'
 import { emptyState, type SequenceState, settledState } from './state'
-import { dotsOfPieces, eachPart, replacePart, within } from './tombstones'
+import { dotsOfPieces, eachPart, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
 /** Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they delete. */
@@ -123,7 +123,7 @@ function put<C extends Content>(
       if (isSame && !(isChild && span.content?.[path.within] !== content?.[0])) return
       const at = counter - revival.counter
       const held = content?.slice(at, at + length) ?? partOf(span, path.within, path.within + length).content
-      replacePart(path, length, isLive, isBare ? null : (held as C))
+      replacePart(path, path.within, length, isLive, isBare ? null : (held as C))
     })
 }
 
@@ -212,7 +212,7 @@ export function withoutRevivedContent<C extends Content>(state: SequenceState<C>
   const editor = edit(state, {})
   eachDotRange(dotsOfPieces(state.revivals.filter(revival => contentOf(revival) !== null)), (id, from, to) =>
     eachPart(editor, id, from, to, length => {
-      if (spanAt(editor.path).content !== null) replacePart(editor.path, length, false, null)
+      if (spanAt(editor.path).content !== null) replacePart(editor.path, editor.path.within, length, false, null)
     }),
   )
   return finish(editor)

@@ -5,12 +5,10 @@ import {
   type CollectedDots,
   collectDot,
   contextOfDots,
-  hasSeen,
   joinContexts,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
-import type { Reader, Writer } from '../../core/codec/format'
 import type { Crdt } from '../contract'
 import { compactSequence } from './compact'
 import type { ContentKind, ElementRules } from './content'
@@ -21,7 +19,7 @@ import { clearedRevivals, revivalDelta, withRevivals } from './revive'
 import { sequenceSince } from './since'
 import type { Content } from './span'
 import { eachSpan, emptyTree } from './span-tree'
-import { emptyState, goneOf, makePending, makeState, type Patch, type SequenceState } from './state'
+import { emptyState, goneOf, makePending, makeState, type SequenceState } from './state'
 import { dotsOfPieces } from './tombstones'
 import { writeSequence } from './write'
 
@@ -31,41 +29,21 @@ export type SequenceParts<C extends Content> = Omit<
   'tag' | 'version' | 'kind' | 'children' | 'view' | 'edit' | 'facets'
 >
 
-/** How deltas of single elements are written, where elements hold replicated data. */
-export interface PatchCodec {
-  write(writer: Writer, delta: unknown): void
-  read(reader: Reader): unknown
-}
-
-const noPatches: PatchCodec = {
-  write: () => undefined,
-  read: reader => reader.refuse('a sequence without patches', 'one'),
-}
-
 /** The shared parts for one kind of content. */
-export function sequenceParts<C extends Content>(
-  content: ContentKind<C>,
-  patches: PatchCodec = noPatches,
-): SequenceParts<C> {
+export function sequenceParts<C extends Content>(content: ContentKind<C>): SequenceParts<C> {
   const { rules } = content
   return {
     bottom: emptyState<C>(),
     join: (a, b, seenByA, seenByB, owner) => joinSequences(a, b, seenByA, seenByB, owner, rules),
     clear: state => clearSequence(state, rules),
     alive: state => state.root.visible > 0,
-    compact(state, horizon) {
-      const kept = compactSequence(state, horizon)
-      return rules === null ? kept : rules.mapElements(kept, held => rules.compact(held, horizon))
-    },
+    compact: (state, horizon) => compactSequence(state, horizon),
     since: (newer, older, gap) => sequenceSince(newer, older, gap, rules),
-    withoutHistory(state) {
-      const kept = sequenceWithoutHistory(state)
-      return rules === null ? kept : rules.mapElements(kept, held => rules.withoutHistory(held))
-    },
+    withoutHistory: sequenceWithoutHistory,
     // What replicated data held is not kept.
     ...(rules === null ? { at: sequenceAt, remembersAll } : {}),
-    write: (writer, state) => writeSequence(writer, state, content, patches.write),
-    read: reader => readSequence(reader, content, patches.read),
+    write: (writer, state) => writeSequence(writer, state, content),
+    read: reader => readSequence(reader, content),
   }
 }
 
@@ -80,12 +58,7 @@ function clearSequence<C extends Content>(state: SequenceState<C>, rules: Elemen
     if (isLive) live = collectDot(live, run.id, first, first + length - 1)
   })
   const shown = subtractContexts(joinContexts(contextOfDots(live), dotsOfPieces(state.pending.pieces)), goneOf(state))
-  const patches: Patch[] = []
-  // Of an element that has not been seen, what was seen of it.
-  for (const { id, counter, delta } of state.pending.patches) {
-    const removal = rules === null || hasSeen(shown, id, counter) ? rules?.nothing : rules.clear(delta)
-    if (removal !== rules?.nothing) patches.push({ id, counter, delta: removal })
-  }
+  const patches = rules?.clearPatches(state.pending.patches, shown) ?? []
   const endings = clearedRevivals(state)
   if (countReplicas(shown) === 0 && patches.length === 0) return revivalDelta(endings)
   const nothing = emptyReplicaMap<never>()

@@ -28,7 +28,7 @@ import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
 import { type Deletion, deleteLogOf, deletionsWithin } from './delete-log'
 import { edit } from './editor'
-import { partOfPiece } from './integrate'
+import { partOfPiece, pieceOf } from './integrate'
 import { settled } from './join'
 import { eachRange, overlapping } from './pending'
 import {
@@ -41,13 +41,11 @@ import {
   revocationIn,
   unsharedRevivals,
 } from './revival'
-import { type Run, right, rootRun } from './run'
 import { type Content, partOf, type Span } from './span'
 import { emptyTree, spanAt } from './span-tree'
 import {
   emptyState,
   makePending,
-  makePiece,
   makeState,
   noWriterLog,
   type Piece,
@@ -228,16 +226,6 @@ function unknownTo<C extends Content>(
     ),
   )
   return left
-}
-
-/** The piece of a span of placed elements; what replicated data they hold is told apart. */
-export function pieceOf<C extends Content>(span: Span<C>, rules: ElementRules<C> | null): Piece<C> {
-  const { run, offset, length } = span
-  const content = rules === null ? span.content : rules.blank(length)
-  if (offset > 0) return makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content)
-  const parent = run.parent as Run
-  const parentCounter = parent === rootRun ? 0 : parent.start + run.parentOffset
-  return makePiece(run.id, run.start, length, parent.id, parentCounter, run.side, content)
 }
 
 /** The deletions of a state whose dots are in a context. */

@@ -18,10 +18,10 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
 import { countLeading, spliced } from '../../core/collections/search'
 import { itemsOf, type Sorted } from '../../core/collections/sorted'
-import { type Editor, markDeleted, runsOf } from './editor'
+import { type Editor, markDeleted, replacePart, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
-import { type Content, continues, joined, makeSpan, partOf } from './span'
-import { isEmptyTree, type Path, seekElement, spanAfter, spanAt, spanBefore, splice } from './span-tree'
+import type { Content } from './span'
+import { isEmptyTree, seekElement, spanAt } from './span-tree'
 import { makePending, type Patch, type Piece } from './state'
 
 /** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
@@ -41,7 +41,7 @@ export function markRangeDeleted<C extends Content>(
     length => {
       const span = spanAt(path)
       if (span.isLive) markDeleted(path, path.within, length, keeps)
-      else if (span.content !== null && !keeps) replacePart(path, length, false, null)
+      else if (span.content !== null && !keeps) replacePart(path, path.within, length, false, null)
     },
     (first, last) => noteGone(editor, id, first, last, keeps),
   )
@@ -78,32 +78,6 @@ export function eachPart<C extends Content>(
 /** Deletes all elements of a context. */
 export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
   eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
-}
-
-/** Sets whether elements of one span show and what they hold, from the one at the path on. */
-export function replacePart<C extends Content>(
-  path: Path<C>,
-  length: number,
-  isLive: boolean,
-  content: C | null,
-): void {
-  const from = path.within
-  const span = spanAt(path)
-  const at = path.at[path.depth] as number
-  let part = makeSpan<C>(span.run, span.offset + from, length, isLive, content)
-  const before = from > 0 ? partOf(span, 0, from) : null
-  const after = from + length < span.length ? partOf(span, from + length, span.length) : null
-  const previous = before === null ? spanBefore(path) : undefined
-  const next = after === null ? spanAfter(path) : undefined
-  const joinsPrevious = previous !== undefined && continues(previous, part)
-  if (joinsPrevious) part = joined(previous, part)
-  const joinsNext = next !== undefined && continues(part, next)
-  if (joinsNext) part = joined(part, next)
-  const start = joinsPrevious ? at - 1 : at
-  const drop = 1 + (joinsPrevious ? 1 : 0) + (joinsNext ? 1 : 0)
-  const gained = length * (Number(isLive) - Number(span.isLive))
-  if (before === null) splice(path, start, drop, part, after, null, gained)
-  else splice(path, start, drop, before, part, after, gained)
 }
 
 function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {

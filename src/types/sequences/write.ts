@@ -5,13 +5,13 @@
  * written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
  */
 
-import { type CausalContext, eachDotRange, hasSeen, subtractContexts } from '../../core/clock/causal-context'
+import { eachDotRange, hasSeen, subtractContexts } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { eachReplica, mapReplicas } from '../../core/clock/replica-map'
 import { zigzag } from '../../core/codec/byte-format'
 import type { Writer } from '../../core/codec/format'
 import { packer } from '../../core/codec/pack'
-import { writeReplicaMap } from '../../core/codec/replica-map'
+import { writeContext, writeVector } from '../../core/codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { deletionsOf } from './delete-log'
@@ -71,13 +71,7 @@ export const parts = {
 /** How a piece hangs: behind the dot before it, on the root, left or right of a parent that is told; 4 more without content. */
 export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
-/** Writes a state; `writePatch` writes what is known of an element that is not placed. */
-export function writeSequence<C extends Content>(
-  writer: Writer,
-  given: SequenceState<C>,
-  kind: ContentKind<C>,
-  writePatch: (writer: Writer, delta: unknown) => void,
-): void {
+export function writeSequence<C extends Content>(writer: Writer, given: SequenceState<C>, kind: ContentKind<C>): void {
   const state = writer.isCopy ? relinked(given) : given
   const { root, writerLogs, pending, floor, revivals } = state
   const { lost, dropped, patches } = pending
@@ -99,7 +93,7 @@ export function writeSequence<C extends Content>(
       (patches.length > 0 ? parts.patches : 0) +
       (revivals.length > 0 ? parts.revivals : 0),
   )
-  if (floor.ids.length > 0) writeReplicaMap(writer, floor, counter => writer.uint(counter))
+  if (floor.ids.length > 0) writeVector(writer, floor)
   const lengths = isEmptyTree(root) ? noLengths : writeTree(writer, withoutRevivedContent(state), kind)
   if (deletersCount > 0) {
     // Not as a list of ids, by which `removal-writer.ts` knows what adds elements.
@@ -121,16 +115,9 @@ export function writeSequence<C extends Content>(
     }
     writer.end()
   }
-  if (lost.ids.length > 0) writeRanges(writer, lost)
-  if (dropped.ids.length > 0) writeRanges(writer, dropped)
-  if (patches.length > 0)
-    writer.list(patches, ({ id, counter, delta }) =>
-      writer.tuple(() => {
-        writer.id(id)
-        writer.uint(counter)
-        writePatch(writer, delta)
-      }),
-    )
+  if (lost.ids.length > 0) writeContext(writer, lost)
+  if (dropped.ids.length > 0) writeContext(writer, dropped)
+  if (patches.length > 0) kind.rules?.writePatches(writer, patches)
   if (revivals.length > 0) writeRevivals(writer, revivals, kind)
   writer.end()
   // What is placed has been seen, and what is placed is not gone.
@@ -276,8 +263,4 @@ export function writePiece<C extends Content>(writer: Writer, piece: Piece<C>, k
   }
   writer.uint(length)
   if (content !== null && kind.rules === null) kind.write(writer, content)
-}
-
-function writeRanges(writer: Writer, dots: CausalContext): void {
-  writeReplicaMap(writer, dots, runs => writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end)))
 }

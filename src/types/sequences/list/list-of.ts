@@ -2,11 +2,16 @@
  * Lists whose elements are replicated types. Deleting an element deletes all of its content.
  */
 
+import { hasSeen } from '../../../core/clock/causal-context'
+import { compareDots, counterMax } from '../../../core/clock/dot'
+import type { Reader } from '../../../core/codec/format'
 import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
 import { isStruct } from '../../shape'
 import type { ContentKind, ElementRules } from '../content'
-import { type PatchCodec, sequenceParts } from '../sequence-parts'
+import { sequenceWithoutHistory } from '../history'
+import { sequenceParts } from '../sequence-parts'
 import { dotAtIndex } from '../span-tree'
+import type { Patch } from '../state'
 import { checkIndex, checkRange, deleteItems, elementScope, insertItems, type ListState } from './list-edit'
 import { listOfFacets } from './list-of-facets'
 import {
@@ -18,6 +23,7 @@ import {
   mapElements,
   patchesSince,
   patchPlaced,
+  placePatches,
   replaceContent,
 } from './list-patches'
 import { joinRevivedChildren } from './list-revivals'
@@ -46,8 +52,11 @@ export interface ListOf<Child extends AnyCrdt>
 /** The descriptor of lists of one child type. */
 export function listOfChildren<Child extends AnyCrdt>(child: Child): ListOf<Child> {
   const view = viewOfChildren(child)
+  const parts = sequenceParts(childContent(child))
   return {
-    ...sequenceParts(childContent(child), childPatches(child)),
+    ...parts,
+    compact: (state, horizon) => mapStates(parts.compact(state, horizon), held => child.compact(held, horizon)),
+    withoutHistory: state => mapStates(sequenceWithoutHistory(state), held => child.withoutHistory?.(held) ?? held),
     tag: 'list',
     version: 1,
     kind: 'causal',
@@ -111,22 +120,29 @@ function childContent(child: AnyCrdt): ContentKind<Items> {
   }
 }
 
-/** How deltas of single children are written; a child that nothing is known of is not. */
-function childPatches(child: AnyCrdt): PatchCodec {
-  return {
-    write: (writer, delta) => child.write(writer, delta),
-    read(reader) {
-      const delta: unknown = child.read(reader)
-      return delta === child.bottom ? reader.refuse('a patch that is not empty', 0, 'non-canonical') : delta
-    },
-  }
+/** A child that nothing is known of has no patch. */
+function readPatches(child: AnyCrdt, reader: Reader): Patch[] {
+  let last: Patch | undefined
+  const patches = reader.list(() =>
+    reader.tuple(() => {
+      const patch = { id: reader.id(), counter: reader.uint(), delta: child.read(reader) as unknown }
+      if (patch.delta === child.bottom) reader.refuse('a patch that is not empty', 0, 'non-canonical')
+      if (patch.counter < 1 || patch.counter > counterMax || (last !== undefined && compareDots(last, patch) >= 0))
+        reader.refuse('patches in ascending order', patch.counter)
+      last = patch
+      return patch
+    }),
+  )
+  if (patches.length === 0) reader.refuse('at least one patch', 0, 'non-canonical')
+  return patches
 }
 
 function rulesOf(child: AnyCrdt): ElementRules<Items> {
   const nothing: unknown = child.bottom
   const join = (a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown =>
     child.join(a, b, seenByA, seenByB, null) as unknown
-  const { withoutHistory } = child
+  // The kind of a record differs between versions; its causal fields are cleared in all of them.
+  const clear = (delta: unknown): unknown => (child.kind === 'causal' || isStruct(child) ? child.clear(delta) : nothing)
   return {
     joinEdits,
     joinRevivedChildren,
@@ -134,9 +150,9 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
     joinedFresh,
     joinedAbsent,
     patchPlaced,
+    placePatches,
     forgetPatches,
     replaceContent,
-    mapElements,
     patchesSince,
     nothing,
     patch(content, at, delta, seenByA, seenByB) {
@@ -158,12 +174,21 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
       return delta === nothing ? undefined : delta
     },
     holding: state => [state],
-    // The kind of a record differs between versions; its causal fields are cleared in all of them.
-    clear: delta => (child.kind === 'causal' || isStruct(child) ? (child.clear(delta) as unknown) : nothing),
     blank: length => Array.from({ length }, () => nothing),
-    compact: (content, horizon) => mapItems(content, state => child.compact(state, horizon) as unknown),
-    withoutHistory: content =>
-      withoutHistory === undefined ? content : mapItems(content, state => withoutHistory(state) as unknown),
+    clearPatches: (patches, deleted) =>
+      patches
+        .filter(({ id, counter }) => !hasSeen(deleted, id, counter))
+        .map(({ id, counter, delta }) => ({ id, counter, delta: clear(delta) }))
+        .filter(({ delta }) => delta !== nothing),
+    writePatches: (writer, patches) =>
+      writer.list(patches, ({ id, counter, delta }) =>
+        writer.tuple(() => {
+          writer.id(id)
+          writer.uint(counter)
+          child.write(writer, delta)
+        }),
+      ),
+    readPatches: reader => readPatches(child, reader),
   }
 }
 
@@ -174,8 +199,10 @@ function withItem(items: Items, at: number, item: unknown): Items {
   return copy
 }
 
-/** The items changed one by one; the same array when none is. */
-function mapItems(items: Items, change: (item: unknown) => unknown): Items {
-  const changed = items.map(change)
-  return changed.every((item, i) => item === items[i]) ? items : changed
+/** The list with the state of each child changed; the same reference when none is. */
+function mapStates(state: ListState, change: (held: unknown) => unknown): ListState {
+  return mapElements(state, items => {
+    const changed = items.map(change)
+    return changed.every((item, i) => item === items[i]) ? items : changed
+  })
 }

@@ -20,7 +20,7 @@ import { findRun } from '../run-index'
 import { type Content, makeSpan, type Span } from '../span'
 import { eachSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
 import { goneOf, type Patch, type Pending, type SequenceState } from '../state'
-import { dotsOfPieces } from '../tombstones'
+import { dotsOfPieces, patchesWithin } from '../tombstones'
 import { mapChildren } from './list-revivals'
 
 /** Returns where the patch of an element is, or would be. */
@@ -200,6 +200,21 @@ export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<
     if (now.isLive) putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
     from += length
   }
+}
+
+/** Joins into elements that were just placed the patches that waited for them. */
+export function placePatches<C extends Content>(
+  this: ElementRules<C>,
+  editor: Editor<C>,
+  id: ReplicaId,
+  from: number,
+  to: number,
+): void {
+  const [waiting, patches] = patchesWithin(editor.pending.patches, id, from, to)
+  if (waiting.length === 0) return
+  withPending(editor, { patches })
+  // They hold nothing yet, and the patches of both sides are joined already.
+  for (const patch of waiting) this.patchPlaced(editor, patch, emptyContext(), emptyContext())
 }
 
 /** The state with what its elements hold changed; the same reference when nothing is. O(n). */
