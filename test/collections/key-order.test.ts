@@ -13,7 +13,9 @@ const key: fc.Arbitrary<Scalar> = fc.oneof(
   { arbitrary: text.map(parts => parts.join('')), weight: 8 },
   { arbitrary: fc.constantFrom(null, true, false, -1, 0, 2, 10, 0.5), weight: 1 },
 )
-const keyLists = fc.array(key, { maxLength: 300, size: 'max' })
+const keyLists = fc
+  .tuple(fc.array(key, { maxLength: 300, size: 'max' }), fc.constantFrom(undefined, 'ключ/', 'a'))
+  .map(([keys, prefix]) => (prefix === undefined ? keys : keys.map(key => `${prefix}${key}`)))
 
 test('entries are sorted as by comparing their keys', () => {
   fc.assert(

@@ -49,9 +49,10 @@ function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): voi
     return
   }
   // A rank has at most 53 bits.
-  const end = at + Math.floor((21 + Math.clz32(length)) / 7)
+  const start = firstDifference(order, keys, at)
+  const end = start + Math.floor((21 + Math.clz32(length)) / 7)
   const unsorted = order.slice()
-  const ranks = ranksOf(order, keys, at, end).sort()
+  const ranks = ranksOf(order, keys, start, end).sort()
   for (let j = 0; j < length; ) {
     const from = j
     const units = Math.floor((ranks[j] as number) / length)
@@ -64,6 +65,20 @@ function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): voi
 
 /** Keys that agree in so many code units are compared. */
 const packedMax = 100
+
+/** Returns where the common prefix of the keys ends, which is at `at` or later. */
+function firstDifference(order: Uint32Array, keys: readonly Scalar[], at: number): number {
+  const first = keys[order[0] as number]
+  if (typeof first !== 'string') return at
+  let end = first.length
+  for (let j = 1; j < order.length && end > at; j++) {
+    const key = keys[order[j] as number]
+    let i = at
+    if (typeof key === 'string') while (i < end && key.charCodeAt(i) === first.charCodeAt(i)) i++
+    end = i
+  }
+  return end
+}
 
 /** Returns for each key a number made of its code units from `at` up to `end`, 7 bits each, and of its position. */
 function ranksOf(order: Uint32Array, keys: readonly Scalar[], at: number, end: number): Float64Array {

@@ -138,9 +138,14 @@ export function champEach<Key extends Scalar, Value>(
  * ```
  */
 export function* champEntries<Key extends Scalar, Value>(map: Champ<Key, Value>): IterableIterator<[Key, Value]> {
-  const data = dataLength(map)
-  for (let i = 0; i < data; i += 2) yield [map.slots[i] as Key, map.slots[i + 1] as Value]
-  for (let i = data; i < map.slots.length; i++) yield* champEntries(map.slots[i] as Champ<Key, Value>)
+  // A recursive generator would pass each entry through every level.
+  const nodes: AnyChamp[] = []
+  for (let node: AnyChamp | undefined = map; node !== undefined; node = nodes.pop()) {
+    const { slots } = node
+    const data = dataLength(node)
+    for (let i = 0; i < data; i += 2) yield [slots[i] as Key, slots[i + 1] as Value]
+    for (let i = slots.length - 1; i >= data; i--) nodes.push(slots[i] as AnyChamp)
+  }
 }
 
 /** The entries ascending by key, as canonical forms want them. O(n log n). */
