@@ -18,7 +18,7 @@ import {
 } from './draft-part'
 
 /** The view of a map or, without `get`, of a set. */
-type KeyedView = Pick<ReadonlyMap<unknown, unknown>, 'has' | 'keys' | 'size'> & { get?(key: unknown): unknown }
+type KeyedView = Pick<ReadonlyMap<unknown, unknown>, 'has' | 'entries' | 'size'> & { get?(key: unknown): unknown }
 
 /** Whether a view is that of a map or set. No other view holds a function under this name. */
 export function isKeyedView(view: object): view is KeyedView {
@@ -60,38 +60,34 @@ function changed(this: KeyedPart): readonly Scalar[] {
 }
 
 function valueIn(view: KeyedView, key: unknown): unknown {
-  return view.get ? view.get(key) : key
+  return view.get ? view.get(key) : view.has(key) ? key : undefined
 }
 
 function has(part: KeyedPart, key: unknown): boolean {
   return part.cells.has(key) || (!part.removed.has(key) && part.view.has(key))
 }
 
-/** Returns the value of a key without making a draft of it. */
-function peek({ view, cells, removed }: KeyedPart, key: unknown): unknown {
-  return cells.has(key) || removed.has(key) ? cells.get(key) : valueIn(view, key)
-}
-
-function get(part: KeyedPart, key: unknown): unknown {
-  const { view, cells, session } = part
-  const value = peek(part, key)
+/** `own` is what the view has under the key. */
+function get(part: KeyedPart, key: unknown, own = valueIn(part.view, key)): unknown {
+  const { cells, removed, session } = part
+  const value = cells.has(key) || removed.has(key) ? cells.get(key) : own
   if (typeof value !== 'object') return value
-  const child = session.open(part, key, value, cells.has(key) ? view.has(key) && valueIn(view, key) : value)
+  const child = session.open(part, key, value, own)
   if (child !== value) cells.set(key, child)
   return child
 }
 
 function set(part: KeyedPart, key: unknown, value: unknown): void {
   const isThere = has(part, key)
-  if (isThere && Object.is(peek(part, key), value)) return
+  if (isThere && Object.is(part.cells.has(key) ? part.cells.get(key) : valueIn(part.view, key), value)) return
   markModified(part)
   if (!isThere) part.added.add(key)
   part.cells.set(key, value)
 }
 
 /** Like the iterator of a `Map`, it skips what is deleted meanwhile, and reaches what is added. */
-function* iterate(part: KeyedPart, itemOf: (key: unknown) => unknown): Generator<unknown, undefined> {
-  for (const key of part.view.keys()) if (!part.removed.has(key)) yield itemOf(key)
+function* iterate(part: KeyedPart, itemOf: (key: unknown, own?: unknown) => unknown): Generator<unknown, undefined> {
+  for (const entry of part.view.entries()) if (!part.removed.has(entry[0])) yield itemOf(entry[0], entry[1])
   for (const key of part.added) yield itemOf(key)
 }
 
@@ -140,11 +136,11 @@ const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (p
       return isMap ? iterate(this[partKey], key => key) : this.values()
     }
     values(): Iterable<unknown> {
-      return iterate(this[partKey], key => get(this[partKey], key))
+      return iterate(this[partKey], (key, own) => get(this[partKey], key, own))
     }
     entries(): Iterable<unknown> {
-      return iterate(this[partKey], key => {
-        const value = get(this[partKey], key)
+      return iterate(this[partKey], (key, own) => {
+        const value = get(this[partKey], key, own)
         return [isMap ? key : value, value]
       })
     }

@@ -1,5 +1,6 @@
 /** The draft of an object: a proxy over a shallow copy. O(fields). */
 
+import { withPrototype } from '../core/base/prototype'
 import { sourceOf, withSource } from '../types/view-source'
 import {
   checkOpen,
@@ -20,8 +21,7 @@ interface ObjectPart extends Part<Fields> {
 
 /** Makes the draft of an object. */
 export function objectPart(view: object, { session, parent, key }: Origin): Part {
-  const fields = { __proto__: methods, session, view, parent, key, draft: view, isModified: false, copy: undefined }
-  const part = fields as unknown as ObjectPart
+  const part = new ObjectRecord(session, view, parent, key) as unknown as ObjectPart
   part.draft = new Proxy({}, part as ProxyHandler<object>)
   return part
 }
@@ -85,3 +85,17 @@ const methods: Methods<ObjectPart> = {
     return withSource(copy, sourceOf(this.view))
   },
 }
+
+/** A constructor, because a recipe that searches makes a draft of each record. */
+const ObjectRecord = /* @__PURE__ */ withPrototype(
+  class {
+    constructor(
+      readonly session: unknown,
+      readonly view: unknown,
+      readonly parent: unknown,
+      readonly key: unknown,
+      public isModified = false,
+    ) {}
+  },
+  methods,
+)
