@@ -2,7 +2,6 @@
  * The draft of an array: a piece table over the view. An edit costs O(pieces), whatever the length.
  */
 
-import { indexOf } from '../core/collections/lazy-array'
 import { countLeading } from '../core/collections/search'
 import type { Piece, PieceTable } from '../types/sequences/list/list-pieces'
 import {
@@ -193,6 +192,8 @@ const methods: Methods<ArrayPart> = {
   },
 }
 
+/** Returns the index that a property name means, or -1. */
 function indexIn(key: string | symbol): number {
-  return typeof key === 'string' ? indexOf(key) : -1
+  const index = typeof key === 'string' ? Number(key) >>> 0 : -1
+  return String(index) === key ? index : -1
 }

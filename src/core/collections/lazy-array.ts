@@ -197,7 +197,7 @@ function iterator({ length }: Reading, valueAt: (index: number) => unknown): unk
 }
 
 /** The index that a property name means, or -1. */
-export function indexOf(key: string): number {
+function indexOf(key: string): number {
   const { length } = key
   if (length > 1 && key.charCodeAt(0) === 48) return -1
   let index = length === 0 ? -1 : 0
