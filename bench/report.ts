@@ -34,7 +34,7 @@ export function report(job: Job, results: Results, laws: Laws): string {
     }),
   ])
   return paragraphs(
-    `### ${job.title}`,
+    `## ${job.title}`,
     `\`${job.name}\`: ${job.about}`,
     rows.length === 0 ? 'Nothing was measured: no library takes part, or a trace is missing.' : markdown(head, body),
     noteLines(job, rows, measured),

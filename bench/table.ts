@@ -7,11 +7,11 @@ import { parseArgs } from 'node:util'
 import { asker } from './ask'
 import { jobs } from './jobs'
 import type { Job, Measured } from './jobs/job'
-import { page } from './page'
+import { pagesOf } from './page'
 import { type Peer, peers, shapes } from './peers'
 import { random, shuffled } from './random'
 import { lawTable, type Results, report } from './report'
-import { sectionsOf, writePage } from './store/section'
+import { writePage } from './store/pages'
 import { traceWarning } from './traces'
 import { versionsOf } from './versions'
 import type { About } from './worker'
@@ -92,9 +92,8 @@ const minutes = Math.round((performance.now() - started) / 60_000)
 console.log(`\n${minutes} minutes; seed ${seed}`)
 if (options.write) {
   const versions = versionsOf(peers.flatMap(peer => peer.package ?? []))
-  writePage(scale, old =>
-    [page({ tables, laws, results, versions, seed, minutes }), ...sectionsOf(old).map(text => `${text}\n`)].join('\n'),
-  )
+  for (const [name, text] of Object.entries(pagesOf({ laws, results, versions, seed, minutes })))
+    writePage(options, name, text)
 }
 
 function isJudged({ kind, name, internal }: Peer): boolean {

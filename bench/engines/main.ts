@@ -1,20 +1,19 @@
 /**
  * `npm run bench -- engines`: what our engines cost beside the bare clients of their systems, and what more replicas bring.
  *
- * Some two minutes. `--write` writes the section of docs/benchmarks.md and its picture, `--scale 0.2` takes a fifth of the time.
+ * Some two minutes. `--write` writes its page and chart, `--scale 0.2` takes a fifth of the time.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
 import { fitScalability } from 'meldkit/quorum'
 import { type Kind, missing } from '../../scripts/servers/programs'
 import { startServers } from '../../scripts/servers/start'
-import { folderOf, writeSection } from '../store/section'
+import { writeChart, writePage } from '../store/pages'
 import { batches, type Edits, type What } from './batches'
 import type { Medians } from './pairs'
 import { real, runReplica, serviceTimes, simulate } from './replicas'
-import { enginesSection } from './report'
+import { enginesPage } from './report'
 import { scalingSvg } from './scaling-svg'
 import { swaps } from './swaps'
 
@@ -64,10 +63,8 @@ async function main(): Promise<void> {
     }
   }
 
-  const seconds = Math.round((performance.now() - begunMs) / 1000)
-  const section = enginesSection({ swapped, edits, times, scaling, seconds })
-  console.log(section)
-  mkdirSync('.reports', { recursive: true })
-  writeFileSync(`${values.write ? folderOf(scale) : '.reports'}/benchmarks-replicas.svg`, scalingSvg(scaling))
-  if (values.write) writeSection('engines', section, scale)
+  const page = enginesPage({ swapped, edits, times, scaling, minutes: (performance.now() - begunMs) / 60_000 })
+  console.log(page)
+  writeChart(values, 'engines', scalingSvg(scaling))
+  if (values.write) writePage(values, 'engines', page)
 }

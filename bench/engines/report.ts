@@ -1,6 +1,6 @@
-/** The section of docs/benchmarks.md on engines. */
+/** The page on engines in docs/benchmarks/. */
 import { figure, markdown } from '../store/figures'
-import { machineLoad } from '../store/machine-load'
+import { runLine } from '../store/run-line'
 import type { Edits, What } from './batches'
 import type { Medians } from './pairs'
 import type { ServiceTimes } from './replicas'
@@ -13,7 +13,7 @@ export interface Measured {
   readonly edits: ReadonlyMap<What, Edits>
   readonly times: ServiceTimes
   readonly scaling: Scaling
-  readonly seconds: number
+  readonly minutes: number
 }
 
 /** What was to be reached, and where it was not, why. */
@@ -22,7 +22,7 @@ const editsGoal = 10
 
 const titles: Readonly<Record<string, string>> = { etcd: 'etcd', nats: 'JetStream', postgres: 'PostgreSQL' }
 
-export function enginesSection({ swapped, edits, times, scaling, seconds }: Measured): string {
+export function enginesPage({ swapped, edits, times, scaling, minutes }: Measured): string {
   const rows = [...swapped].map(([system, { bare = 0, engine = 0, store = 0 }]) => {
     const ratio = engine / bare
     return `| ${titles[system]} | ${figure(bare)} | ${figure(engine)} | ${ratio <= swapGoal ? 'met' : 'missed'} | ${figure(store)} |`
@@ -31,11 +31,11 @@ export function enginesSection({ swapped, edits, times, scaling, seconds }: Meas
   const { fit, simulated, measured } = scaling
   const { alpha, beta } = fit.model
   const message = times.message.toSorted((a, b) => a - b)[times.message.length >> 1] as number
-  return `## Engines
+  return `# Engines and replicas
 
-\`npm run bench -- engines\`, ${seconds} s. ${machineLoad()}
+${runLine({ part: 'engines', minutes })}
 
-### Compare-and-set
+## Compare-and-set
 
 Median times of sequential 100-byte writes from a known revision. The bare client, the engine and a store alternate in one run. Servers are local and in memory (\`npm run servers\`), which maximizes Meldkit's share. Goal: engine ≤${swapGoal}× client.
 
@@ -43,9 +43,9 @@ Median times of sequential 100-byte writes from a known revision. The bare clien
 |---|---:|---:|---|---:|
 ${rows.join('\n')}
 
-JetStream’s own compare-and-set [can let several writers win](engines/nats.md). If another write reached the stream in between, the engine checks which came first. With that second round trip it takes ${figure(swapped.get('nats')?.among)} ms.
+JetStream’s own compare-and-set [can let several writers win](../engines/nats.md). If another write reached the stream in between, the engine checks which came first. With that second round trip it takes ${figure(swapped.get('nats')?.among)} ms.
 ${edits.size === 0 ? '' : editsText(edits)}
-### Eventual writes with more replicas
+## Eventual writes with more replicas
 
 Each replica has its own core, writes continuously and applies all other writes. The simulation uses measured CPU times: ${micros(times.write)} µs per write, ${micros(message)} µs per message and ${micros(times.entry)} µs per write in a message (both ends together). \`fitScalability\` fits the universal scalability law: contention ${figure(alpha)}, coherency ${figure(beta)}${Number.isFinite(fit.peak) ? `, peak at ${Math.round(fit.peak)} replicas` : ''}.
 Measured values are from real stores, one thread per core.
@@ -58,7 +58,7 @@ ${markdown(
   ],
 )}
 
-![Eventual writes by number of replicas](benchmarks-replicas.svg)`
+![Eventual writes by number of replicas](engines.svg)`
 }
 
 function editsText(edits: ReadonlyMap<What, Edits>): string {
@@ -68,7 +68,7 @@ function editsText(edits: ReadonlyMap<What, Edits>): string {
     return `| ${names[what]} | ${figure(single)} | ${figure(gathered)} | ${ratio >= editsGoal ? 'met' : 'missed'} |`
   })
   return `
-### Edits through a JetStream stream
+## Edits through a JetStream stream
 
 Edits per second acknowledged by three servers, as medians of five alternating runs. A store batches edits. The bare client sends one message each, with 256 in flight. Goal: store ≥${editsGoal}× client.
 

@@ -2,21 +2,20 @@
  * `npm run bench -- growth`: what an application costs after many page views, beside y-websocket. Called by run.mjs, which bundles this
  * and `side.ts`.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { random } from '../random'
 import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flags } from '../store/flags'
 import type { Figures } from '../store/jobs'
-import { folderOf, writeSection } from '../store/section'
+import { writeChart, writePage } from '../store/pages'
 import { versionsOf } from '../versions'
 import { growthSvg } from './growth-svg'
 import { map, readers } from './large'
 import { pageViews } from './page-views'
 import { growthPeers } from './peers'
 import type { GrowthRun } from './processes'
-import { growthSection, type Measured, tablesOf } from './tables'
+import { growthPage, type Measured, tablesOf } from './tables'
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -62,11 +61,8 @@ function write(measured: Measured): void {
   console.log(tables)
   const minutes = (performance.now() - started) / 60_000
   console.log(`\n${minutes.toFixed(1)} minutes; seed ${seed}`)
-  const picture = `${options.write ? folderOf(scale) : '.reports'}/benchmarks-growth.svg`
-  mkdirSync('.reports', { recursive: true })
-  writeFileSync(picture, growthSvg(measured))
-  console.log(`Written to ${picture}.`)
+  writeChart(options, 'growth', growthSvg(measured))
   if (!options.write) return
   const versions = versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])
-  writeSection('growth', growthSection({ tables, seed, minutes, versions }), scale)
+  writePage(options, 'growth', growthPage({ tables, seed, minutes, versions }))
 }

@@ -13,7 +13,7 @@ export const growthPeers: readonly GrowthPeer[] = [
     name: 'y-websocket',
     title: 'y-websocket',
     packages: ['yjs', 'y-websocket', '@y/websocket-server'],
-    about: 'As in [The store](#the-store), plus a `Y.Text`, without awareness.',
+    about: 'As in [the store benchmark](store.md), plus a `Y.Text`, without awareness.',
     load: () => import('./y-websocket'),
   },
 ]

@@ -1,4 +1,4 @@
-/** The figures after page views as tables with their targets, and the section of docs/benchmarks.md around them. */
+/** The figures after page views as tables with their targets, and the page around them. */
 import { figure, markdown } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import { goalsLine, paragraphs, runLine, type Verdict } from '../store/run-line'
@@ -66,7 +66,7 @@ export function tablesOf(measured: Measured, limitMs: number): string {
   ] as const
   const texts = tables.flatMap(([title, about, rows, columns]) => {
     const table = tableOf(measured, rows, columns, limitMs)
-    return table === undefined ? [] : [paragraphs(`### ${title}`, about, table)]
+    return table === undefined ? [] : [paragraphs(`## ${title}`, about, table)]
   })
   return [...texts, ...unmade(measured, limitMs)].join('\n\n')
 }
@@ -122,10 +122,10 @@ function verdictOf(values: readonly (number | undefined)[], target: number): Ver
 
 type GrowthPage = Omit<StorePage, 'tables' | 'rounds'> & { readonly tables: string }
 
-/** The section of docs/benchmarks.md. */
-export function growthSection({ tables, ...run }: GrowthPage): string {
+/** The page in docs/benchmarks/. */
+export function growthPage({ tables, ...run }: GrowthPage): string {
   const peers = growthPeers.map(({ title, about }) => `- **${title}**: ${about}`)
-  return `## Growth
+  return `# Growth with page views
 
 ${runLine({ ...run, part: 'growth' })}
 
@@ -141,11 +141,11 @@ Meldkit's server then restarted from disk. Times are medians of three new proces
 - **Change**: connected increments with a listener for 1 s, half of it warm-up; the lower of CPU and elapsed time.
 - **Idle**: ten clients for 30 s, in the busier direction.
 
-Every writer [stays in the history](limits.md#what-grows), and adds to a first sync.
+Every writer [stays in the history](../limits.md#what-grows), and adds to a first sync.
 
 ${peers.join('\n')}
 
-![Cost of a first sync and a change by number of page views](benchmarks-growth.svg)
+![Cost of a first sync and a change by number of page views](growth.svg)
 
 ${tables}`
 }

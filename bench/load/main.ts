@@ -2,7 +2,6 @@
  * `npm run bench -- load`: what a server takes for up to a thousand clients, beside other servers. Called by run.mjs, which bundles this
  * and `side.ts`.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { random } from '../random'
 import { compare } from '../store/against'
@@ -10,13 +9,13 @@ import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flagsWithCommit } from '../store/flags'
 import type { Figures, Run } from '../store/jobs'
-import { writeSection } from '../store/section'
+import { writeChart, writePage } from '../store/pages'
 import { versionsOf } from '../versions'
 import { clientsSvg } from './clients-svg'
 import { idle, join, register, relay } from './jobs'
 import type { LoadPeer } from './peer'
 import { loadPeers } from './peers'
-import { loadSection, type Measured, tablesOf } from './tables'
+import { loadPage, type Measured, tablesOf } from './tables'
 import { typing } from './typing'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
@@ -70,13 +69,8 @@ const tables = tablesOf(measured)
 console.log(tables)
 const minutes = (performance.now() - started) / 60_000
 console.log(`\n${minutes.toFixed(1)} minutes; seed ${seed}`)
-if ([...measured.keys()].some(name => name.startsWith('typing'))) {
-  const picture = `${options.write && scale === 1 ? 'docs' : '.reports'}/benchmarks-clients.svg`
-  mkdirSync('.reports', { recursive: true })
-  writeFileSync(picture, clientsSvg(measured))
-  console.log(`Written to ${picture}.`)
-}
+if ([...measured.keys()].some(name => name.startsWith('typing'))) writeChart(options, 'load', clientsSvg(measured))
 if (options.write) {
   const versions = versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])
-  writeSection('load', loadSection({ tables, seed, minutes, rounds, versions }), scale)
+  writePage(options, 'load', loadPage({ tables, seed, minutes, rounds, versions }))
 }

@@ -1,4 +1,4 @@
-/** The figures under load as tables with their goals, and the section of docs/benchmarks.md around them. */
+/** The figures under load as tables with their goals, and the page around them. */
 import { figure } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import { goalsLine, paragraphs, runLine, verdictOf } from '../store/run-line'
@@ -142,10 +142,10 @@ function goalsOf(prefix: string, measured: Measured): string {
 
 type LoadPage = Omit<StorePage, 'tables'> & { readonly tables: string }
 
-/** The section of docs/benchmarks.md. */
-export function loadSection({ tables, rounds, ...run }: LoadPage): string {
+/** The page in docs/benchmarks/. */
+export function loadPage({ tables, rounds, ...run }: LoadPage): string {
   const peers = loadPeers.map(({ title, about }) => `- **${title}**: ${about}`)
-  return `## Load
+  return `# Servers under load
 
 ${runLine({ ...run, part: 'load' })}
 
@@ -153,7 +153,7 @@ The jobs with 100 clients, the relay and the register show medians of ${rounds} 
 
 ${peers.join('\n')}
 
-![Latency and server time by number of clients](benchmarks-clients.svg)
+![Latency and server time by number of clients](load.svg)
 
 ${tables}`
 }

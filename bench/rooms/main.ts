@@ -5,11 +5,11 @@ import { attempt, inRounds } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flagsWithRounds } from '../store/flags'
 import type { Figures } from '../store/jobs'
-import { writeSection } from '../store/section'
+import { writePage } from '../store/pages'
 import { versionsOf } from '../versions'
 import { idleAndReopen, opening } from './jobs'
 import { roomPeers } from './peer'
-import { roomsSection, roomsTable } from './tables'
+import { roomsPage, roomsTable } from './tables'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithRounds })
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
@@ -30,5 +30,5 @@ console.log(table)
 if (options.write) {
   const versions = versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])
   const minutes = (performance.now() - started) / 60_000
-  writeSection('rooms', roomsSection({ tables: [table], seed, minutes, rounds, versions }), scale)
+  writePage(options, 'rooms', roomsPage({ tables: [table], seed, minutes, rounds, versions }))
 }

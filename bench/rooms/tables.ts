@@ -1,4 +1,4 @@
-/** The figures of many rooms as a table, and the section of docs/benchmarks.md around it. */
+/** The figures of many rooms as a table, and the page around it. */
 import { figure, markdown } from '../store/figures'
 import type { Figures } from '../store/jobs'
 import { runLine } from '../store/run-line'
@@ -30,8 +30,8 @@ export function roomsTable(
   )
 }
 
-export function roomsSection({ tables, rounds, ...run }: StorePage): string {
-  return `## Rooms
+export function roomsPage({ tables, rounds, ...run }: StorePage): string {
+  return `# Many rooms
 
 ${runLine({ ...run, part: 'rooms' })}
 

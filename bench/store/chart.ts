@@ -39,15 +39,28 @@ export function chartSvg({ label, panels, lines }: Chart): string {
   const each = (across - (panels.length - 1) * left) / panels.length
   const width = left + across + right
   const titles = panels[0]?.curves.map(({ title }) => title) ?? []
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${label}">`,
-    `<style>${style}</style>`,
-    `<rect class="paper" width="${width}" height="${height}"/>`,
+  return svgOf({ label, width, height, style: curveStyle }, [
     ...panels.flatMap((panel, i) => drawn(panel, left + i * (each + left), each)),
     ...titles.flatMap((title, i) => legend(title, i, left + across + 16, lines)),
+  ])
+}
+
+interface Frame {
+  readonly label: string
+  readonly width: number
+  readonly height: number
+  readonly style: string
+}
+
+/** A picture with its own background, in light and dark. */
+export const svgOf = ({ label, width, height, style }: Frame, elements: readonly string[]): string =>
+  [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${label}">`,
+    `<style>${baseStyle}${style}</style>`,
+    `<rect class="paper" width="${width}" height="${height}"/>`,
+    ...elements,
     '</svg>\n',
   ].join('\n')
-}
 
 function drawn({ x, y, curves }: Panel, from: number, wide: number): string[] {
   const xOf = (value: number): number => tenths(from + share(value, x) * wide)
@@ -96,14 +109,15 @@ const share = (value: number, { least, most }: Axis): number =>
 const tenths = (value: number): number => Math.round(value * 10) / 10
 
 const colours = ['#2f6fde', '#c4631a', '#2c8a57', '#8a5bc7']
-const style = `
+const baseStyle = `
 svg { --ink: #1c2430; --soft: #667085; --line: #e4e7ec; --paper: #fff; }
 @media (prefers-color-scheme: dark) { svg { --ink: #e6e9ef; --soft: #98a2b3; --line: #2f3744; --paper: #14181f; } }
 text { font: 12px ui-sans-serif, system-ui, sans-serif; fill: var(--soft); }
 .name { fill: var(--ink); font-weight: 600; }
 .paper { fill: var(--paper); }
 .rule { stroke: var(--line); fill: none; }
-.thin { stroke-width: 1.2; fill: none; stroke-dasharray: 4 3; }
+`
+const curveStyle = `.thin { stroke-width: 1.2; fill: none; stroke-dasharray: 4 3; }
 .bold { stroke-width: 2.4; fill: none; }
 .mark { stroke: var(--paper); }
 ${colours.map((colour, i) => `.curve${i} path { stroke: ${colour}; } .curve${i} .mark { fill: ${colour}; stroke: var(--paper); }`).join('\n')}

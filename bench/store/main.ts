@@ -2,7 +2,6 @@
  * `npm run bench -- store`: Meldkit's store beside those of others, as two processes on one machine. Called by run.mjs, which bundles
  * this and `side.ts`.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'
 import { versionsOf } from '../versions'
@@ -11,10 +10,10 @@ import { attempt, inRounds } from './attempts'
 import { flagsWithCommit } from './flags'
 import { convergence, type Figures, firstSync, load, local, type Run, reconnect, replicate, restart } from './jobs'
 import { loadSvg } from './load-svg'
+import { writeChart, writePage } from './pages'
 import type { StorePeer } from './peer'
 import { storePeers } from './peers'
-import { folderOf, writeSection } from './section'
-import { type LoadCurves, loadTable, type Measured, storeSection, tableOf } from './tables'
+import { type LoadCurves, loadTable, type Measured, storePage, tableOf } from './tables'
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
 
@@ -61,8 +60,8 @@ const curves = isWanted('load') ? await loadCurves() : new Map<string, Figures[]
 const tables = [...measured.keys()].map(name => tableOf(name, measured))
 if (curves.size > 0) tables.push(loadTable(curves))
 console.log(tables.join('\n\n'))
-const minutes = Math.round((performance.now() - started) / 60_000)
-console.log(`\n${minutes} minutes; seed ${seed}`)
+const minutes = (performance.now() - started) / 60_000
+console.log(`\n${minutes.toFixed(1)} minutes; seed ${seed}`)
 write()
 
 /** One after the other, in a new order for each load. */
@@ -83,13 +82,8 @@ async function loadCurves(): Promise<LoadCurves> {
 }
 
 function write(): void {
-  if (curves.size > 0) {
-    const picture = options.write ? `${folderOf(scale)}/benchmarks-load.svg` : '.reports/store-load.svg'
-    mkdirSync('.reports', { recursive: true })
-    writeFileSync(picture, loadSvg(curves))
-    console.log(`Written to ${picture}.`)
-  }
+  if (curves.size > 0) writeChart(options, 'store', loadSvg(curves))
   if (!options.write) return
   const versions = versionsOf([...peers.flatMap(({ packages }) => packages), 'ws'])
-  writeSection('store', storeSection({ tables, seed, minutes, rounds, versions }), scale)
+  writePage(options, 'store', storePage({ tables, seed, minutes, rounds, versions }))
 }

@@ -1,17 +1,27 @@
-/** Lines that all sections of docs/benchmarks.md share. */
+/** Lines that all pages of results share. */
+import { cpus, totalmem } from 'node:os'
 import { machineLoad } from './machine-load'
 
 export interface RunInfo {
-  readonly seed: number
+  readonly seed?: number
   readonly minutes: number
-  readonly versions: ReadonlyMap<string, string>
+  readonly versions?: ReadonlyMap<string, string>
 }
 
-/** The command that repeats a part of the page, and the conditions of the run. */
-export function runLine({ part, seed, minutes, versions }: RunInfo & { readonly part: string }): string {
-  const command = ['npm run bench --', part, `--seed ${seed}`].filter(Boolean).join(' ')
+/** The day, the machine and the command of a run, and the versions of the other libraries. */
+export function runLine({ part, seed, minutes, versions = new Map() }: RunInfo & { readonly part: string }): string {
+  const command = ['npm run bench --', part, seed === undefined ? '' : `--seed ${seed}`]
   const libraries = [...versions].map(([name, version]) => `${name}@${version}`)
-  return `\`${command}\`, about ${Math.ceil(minutes)} minutes. ${machineLoad()} Versions: ${libraries.join(', ')}.`
+  const took = `\`${command.filter(Boolean).join(' ')}\`, about ${Math.ceil(minutes)} min.`
+  return [machine(), took, machineLoad(), libraries.length > 0 ? `Versions: ${libraries.join(', ')}.` : '']
+    .join(' ')
+    .trim()
+}
+
+function machine(): string {
+  const processors = cpus()
+  const date = new Date().toISOString().slice(0, 10)
+  return `Measured on ${date}: ${processors[0]?.model.trim()}, ${processors.length} cores, ${Math.round(totalmem() / 2 ** 30)} GB memory, Node ${process.version}, ${process.platform} ${process.arch}.`
 }
 
 export type Verdict = 'met' | 'missed' | 'not measured'

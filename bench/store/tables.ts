@@ -1,4 +1,4 @@
-/** The figures of the store as tables, with the goals below, and the section of docs/benchmarks.md around them. */
+/** The figures of the store as tables, with the goals below, and the page around them. */
 import { figure, markdown } from './figures'
 import type { Figures } from './jobs'
 import { storePeers } from './peers'
@@ -104,7 +104,7 @@ export function tableText(
     const [, name, unit = title] = /^(.*), (.*)$/.exec(title) ?? []
     return [[[name, `${sign}${figure(limit)}`, unit].filter(Boolean).join(' '), isMet ? 'met' : 'missed']]
   })
-  return paragraphs(`### ${title}`, about, markdown(['', ...columns.map(({ title }) => title)], rows), goalsLine(goals))
+  return paragraphs(`## ${title}`, about, markdown(['', ...columns.map(({ title }) => title)], rows), goalsLine(goals))
 }
 
 /** The load curve in numbers. */
@@ -118,7 +118,7 @@ export function loadTable(curves: LoadCurves): string {
     ]),
   )
   const head = ['', 'changes/s', 'p50, ms', 'p90', 'p99', 'p99.9', 'arrived']
-  return ['### Latency under load', '', loadAbout, '', markdown(head, rows)].join('\n')
+  return ['## Latency under load', '', loadAbout, '', markdown(head, rows)].join('\n')
 }
 
 const loadAbout =
@@ -129,14 +129,14 @@ export interface StorePage extends RunInfo {
   readonly rounds: number
 }
 
-/** The section of docs/benchmarks.md. */
-export function storeSection({ tables, rounds, ...run }: StorePage): string {
+/** The page in docs/benchmarks/. */
+export function storePage({ tables, rounds, ...run }: StorePage): string {
   const peers = storePeers.map(({ title, about }) => `- **${title}**: ${about}`)
   const runs =
     rounds === 1
       ? 'Each job ran once.'
       : `Figures are medians of ${rounds} runs; the load curve and reconnects ran once.`
-  return `## The store
+  return `# One client and one server
 
 ${runLine({ ...run, part: 'store' })}
 
@@ -146,5 +146,5 @@ ${peers.join('\n')}
 
 ${tables.join('\n\n')}
 
-![Latency under load](benchmarks-load.svg)`
+![Latency under load](store.svg)`
 }

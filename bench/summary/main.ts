@@ -3,6 +3,11 @@ import { parseArgs } from 'node:util'
 import { chosen } from '../store/chosen'
 import { flags } from '../store/flags'
 import { machineLoad } from '../store/machine-load'
+import { writeChart, writeSummary } from '../store/pages'
+import { traceWarning } from '../traces'
+import { versionsOf } from '../versions'
+import { sectionsOf, summaryText } from './page'
+import { ratiosSvg } from './ratios-svg'
 import { measureRows } from './results'
 import { groups } from './rows'
 import { terminalTable } from './terminal'
@@ -12,8 +17,6 @@ const { values: options, positionals } = parseArgs({
   options: {
     write: flags.write,
     scale: flags.scale,
-    // Accepted because `all` passes it to every part. The order here is fixed.
-    seed: flags.seed,
     rounds: { type: 'string', default: '5' },
     cpu: { type: 'boolean', default: false },
     bundles: { type: 'string' },
@@ -21,6 +24,8 @@ const { values: options, positionals } = parseArgs({
 })
 const [scale, rounds] = [Number(options.scale), Number(options.rounds)]
 if (!Number.isInteger(rounds) || rounds < 1) throw new Error(`--rounds takes a whole number, got ${options.rounds}.`)
+if (options.write && options.cpu) throw new Error('The page shows elapsed times: leave out --cpu.')
+if (options.write && traceWarning() !== undefined) throw new Error(`--write needs all traces. ${traceWarning()}`)
 if (options.cpu) process.env.MELDKIT_BENCH_CLOCK = 'cpu'
 
 const all = groups.flatMap(({ rows }) => rows)
@@ -33,3 +38,11 @@ const results = await measureRows(rows, rounds, { bundles: options.bundles as st
 const minutes = (performance.now() - startMs) / 60_000
 console.log(`\n${terminalTable(rows, results)}\n`)
 console.log(`Medians of ${rounds} rounds at scale ${scale}, ${minutes.toFixed(1)} minutes. ${machineLoad()}`)
+
+if (options.write) {
+  if (process.exitCode) throw new Error('A measurement failed, so the page was not written.')
+  const sections = sectionsOf(results)
+  const versions = versionsOf(['yjs', 'json-joy', 'immer', 'y-websocket', '@y/websocket-server', 'ws'])
+  writeChart(options, 'summary', ratiosSvg(sections))
+  writeSummary(options, summaryText(sections, { minutes, rounds, versions }))
+}

@@ -1,13 +1,13 @@
 /**
  * `npm run bench -- tickets`: what one sale costs in a small and a large seat map, and how many sales one room makes per second.
  *
- * About four minutes. `--write` writes the section of docs/benchmarks.md, and `--scale 0.2` takes a fifth of the sizes.
+ * About four minutes. `--write` writes its page, and `--scale 0.2` takes a fifth of the sizes.
  */
 import { fork } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { loadavg, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -17,7 +17,8 @@ import pg from 'pg'
 import { WebSocket } from 'ws'
 import { startPostgres } from '../../scripts/servers/postgres'
 import { median } from '../store/figures'
-import { writeSection } from '../store/section'
+import { writePage } from '../store/pages'
+import { runLine } from '../store/run-line'
 import { serve } from './server'
 import { type actions, type Setup, schema, type Usage } from './shop'
 
@@ -189,6 +190,7 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({ allowPositionals: true, options })
   if (values.serve !== undefined) return serve(JSON.parse(values.serve))
   const [scale, count] = [Number(values.scale), Number(values.rounds)]
+  const startMs = performance.now()
   const hows = ['change', 'action'] as const
   const isWanted = ([title]: readonly [string, unknown]): boolean =>
     positionals.slice(1).every(word => title.includes(word))
@@ -215,21 +217,23 @@ async function main(): Promise<void> {
   const rateOf = (title: string): number => rates[rateJobs.findIndex(job => job[0] === title)]?.[1] ?? Number.NaN
   const goals = (how: How): string =>
     `${shown(rateOf(`${how}, room on LevelDB`))} and ${shown(rateOf(`${how}, room in PostgreSQL`) / rateOf(`${how}, plain PostgreSQL`))}`
-  const text = `## Tickets
+  const text = `# Ticket sales
 
-\`npm run bench -- tickets\`. Final load average: ${loadavg()[0]?.toFixed(1)}. Figures are medians of ${count} runs.
+${runLine({ part: 'tickets', minutes: (performance.now() - startMs) / 60_000 })}
+
+Figures are medians of ${count} runs.
 
 A room server runs in its own process, and all clients share another. A *change* sells one seat with \`seats.change\`. An *action* also writes an order and counts the revenue.
 
-### One sale
+## One sale
 
-The room is on LevelDB, with one buyer and one viewer. Bytes are WebSocket messages in both directions, and the keys and values that the server writes. They leave out [new snapshots](guarantees/strong.md#cost), which at most double the disk's share.
+The room is on LevelDB, with one buyer and one viewer. Bytes are WebSocket messages in both directions, and the keys and values that the server writes. They leave out [new snapshots](../guarantees/strong.md#cost), which at most double the disk's share.
 
 | | buyer, bytes | viewer, bytes | disk, bytes | first sale, ms | median, ms | viewer's first load, ms | server's heap, MB |
 |---|--:|--:|--:|--:|--:|--:|--:|
 ${rowsOf(costJobs, costs)}
 
-### Sales per second
+## Sales per second
 
 ${buyers} buyers of different seats each make one sale after another. Plain PostgreSQL gets the same writes as one prepared statement, over 32 connections and without an application server. Every write is synced to disk.
 
@@ -240,7 +244,7 @@ ${rowsOf(rateJobs, rates)}
 The goals are 5,000 sales a second on LevelDB, and 0.7 of plain PostgreSQL. Changes reach ${goals('change')}. Actions reach ${goals('action')}.
 `
   console.log(text)
-  if (values.write) writeSection('tickets', text, scale)
+  if (values.write) writePage(values, 'tickets', text)
 }
 
 await main()
