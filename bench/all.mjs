@@ -1,16 +1,18 @@
-// `npm run bench -- all --write`: all parts of docs/benchmarks.md, one after the other. A part that fails does not stop the others, and the
+// `npm run bench -- all --write`: all parts behind docs/benchmarks.md, one after the other. A part that fails does not stop the others, and the
 // same command goes on where a run was stopped, as long as commit, day and options are the same.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
 import { root } from '../scripts/ensure-install.mjs'
 
 const folder = join(root, '.reports', 'bench-all')
 const record = join(folder, 'run.json')
 // The tables take longest, so that they keep each figure, not only that they are done.
 const parts = {
+  summary: ['summary'],
   tables: ['--kept', join(folder, 'tables.jsonl')],
   store: ['store'],
   engines: ['engines'],
@@ -19,9 +21,17 @@ const parts = {
   tickets: ['tickets'],
   growth: ['growth'],
 }
+/** These have a fixed order, and take no `--seed`. */
+const unshuffled = ['summary', 'engines', 'tickets']
+const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */
 export function runAll(options) {
+  const { write, scale, seed } = parseArgs({ args: options, options: flags }).values
+  const optionsOf = part =>
+    [write && '--write', scale && `--scale=${scale}`, seed && !unshuffled.includes(part) && `--seed=${seed}`].filter(
+      Boolean,
+    )
   const run = [readCommit(), new Date().toISOString().slice(0, 10), ...options].join(' ')
   const before = existsSync(record) ? JSON.parse(readFileSync(record, 'utf8')) : undefined
   if (before?.run !== run) rmSync(folder, { recursive: true, force: true })
@@ -35,12 +45,17 @@ export function runAll(options) {
     console.log(`\n=== ${part}, ${new Date().toLocaleTimeString('en-GB')}\n`)
     const startMs = performance.now()
     const file = fileURLToPath(new URL('run.mjs', import.meta.url))
-    const { status } = spawnSync(process.execPath, [file, ...args, ...options], { cwd: root, stdio: 'inherit' })
+    const { status } = spawnSync(process.execPath, [file, ...args, ...optionsOf(part)], { cwd: root, stdio: 'inherit' })
     if (status !== 0) failed.push(part)
     else done[part] = (performance.now() - startMs) / 60_000
     save()
   }
   for (const [part, minutes] of Object.entries(done)) console.log(`${part}: ${minutes.toFixed(1)} minutes`)
+  console.log(
+    `all: ${Object.values(done)
+      .reduce((sum, minutes) => sum + minutes, 0)
+      .toFixed(1)} minutes`,
+  )
   if (failed.length === 0) rmSync(folder, { recursive: true, force: true })
   else console.log(`Failed: ${failed.join(', ')}, see above. The same command runs only these again.`)
   return failed.length === 0 ? 0 : 1

@@ -37,9 +37,9 @@ function jobsPage(title: string, about: string, own: readonly Job[], run: Run): 
 
 - **Bold**: a CRDT library beats Meldkit's best type.
 - *Italic*: not a CRDT, shown for scale.
-- †, ‡: as few as three samples (a run took over 1 s with setup), or one (over 4 s).
+- †, ‡: as few as three samples (a run took over 0.5 s with setup), or one (over 2.5 s). A first run of over 1 s counts as a sample.
 - ✗: failed the [convergence check](convergence.md).
-- Scaled: extrapolated from fewer steps.`,
+- Scaled: extrapolated linearly from fewer steps, which flatters a library that slows down as the document grows. Text jobs are cut when trials predict over 10 s.`,
     `The WASM libraries (${wasm.join(', ')}) keep data outside the JavaScript heap, so reads cost extra.`,
     about,
     '## Where other libraries are better',

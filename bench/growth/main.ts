@@ -3,8 +3,8 @@
  * and `side.ts`.
  */
 import { parseArgs } from 'node:util'
-import { random } from '../random'
-import { attempt, inRounds } from '../store/attempts'
+import { random, shuffled } from '../random'
+import { attempt, waitingTogether } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flags } from '../store/flags'
 import type { Figures } from '../store/jobs'
@@ -15,6 +15,7 @@ import { map, readers } from './large'
 import { pageViews } from './page-views'
 import { growthPeers } from './peers'
 import type { GrowthRun } from './processes'
+import { over } from './steps'
 import { growthPage, type Measured, tablesOf } from './tables'
 
 const { values: options, positionals } = parseArgs({
@@ -46,15 +47,23 @@ const { isWanted, peers } = chosen(offered, positionals.slice(1), options)
 const order = random(seed)
 const started = performance.now()
 console.log(`seed ${seed}${scale === 1 ? '' : `, scale ${scale}: figures are not those of the page`}\n`)
-const measured = new Map<string, ReadonlyMap<string, Figures>>()
-for (const [name, job] of Object.entries(jobs)) {
-  if (!isWanted(name)) continue
-  const run = { file: options.side as string, scale, limitMs, isReal: options.real }
-  const measure = (peer: string) => attempt(`${name} ${peer}`, () => job({ ...run, peer }))
-  // A job takes its samples by itself.
-  measured.set(name, await inRounds(1, peers, order, ({ name }) => measure(name)))
-}
+const wanted = Object.entries(jobs).filter(([name]) => isWanted(name))
+const measured = new Map(wanted.map(([name]) => [name, new Map<string, Figures>()]))
+const runs = wanted.flatMap(([name, job]) => shuffled(peers, order).map(peer => ({ name, job, peer: peer.name })))
+// A job takes its samples by itself.
+await waitingTogether(runs, async ({ name, job, peer }, meet) => {
+  const run = { file: options.side as string, peer, scale, limitMs, isReal: options.real, meet }
+  const isHopeless = [...measured].some(([other, byPeer]) => byPeer.get(peer)?.made === over && includes(name, other))
+  const figures = isHopeless ? { made: over } : await attempt(`${name} ${peer}`, () => job(run))
+  if (figures !== undefined) measured.get(name)?.set(peer, figures)
+})
 write(measured)
+
+/** True if generating the data of `job` is all the work of `other`, or more. A visitor who types also counts a view. */
+function includes(job: string, other: string): boolean {
+  const [[kind, size], [otherKind, otherSize]] = [job.split('-'), other.split('-')]
+  return Number(size) >= Number(otherSize) && (kind === otherKind || kind === 'text')
+}
 
 function write(measured: Measured): void {
   const tables = tablesOf(measured, limitMs)

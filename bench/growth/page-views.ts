@@ -42,6 +42,7 @@ export const pageViews =
           await firstSyncs(all, goal, step, found)
           if (isTyping) return
           await changes(all, step, found)
+          await run.meet?.()
           await atRest(all, idle.ms * run.scale, step, found)
         })
       }),

@@ -78,7 +78,9 @@ function unmade(measured: Measured, limitMs: number): readonly string[] {
   )
   return names.length === 0
     ? []
-    : [`Skipped because generating the data took over ${limitMs / 1000} s: ${names.join(', ')}.`]
+    : [
+        `Skipped because generating the data, or that of a smaller job, took over ${limitMs / 1000} s: ${names.join(', ')}.`,
+      ]
 }
 
 const largeAbout =
@@ -139,7 +141,7 @@ Meldkit's server then restarted from disk. Times are medians of three new proces
 - **First sync**: until an empty client has everything. “Warm” is three more clients in the last process.
 - **Increment**: server traffic with two clients, for each client's first increment and three more. Traffic counts until 1.2 s after delivery, as for first sync.
 - **Change**: connected increments with a listener for 1 s, half of it warm-up; the lower of CPU and elapsed time.
-- **Idle**: ten clients for 30 s, in the busier direction.
+- **Idle**: ten clients for 30 s, in the busier direction. All sizes and libraries wait at the same time, after the timed jobs.
 
 Every writer [stays in the history](../limits.md#what-grows), and adds to a first sync.
 

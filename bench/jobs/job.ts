@@ -43,8 +43,10 @@ export interface Job {
 /** Samples of what is quick, and how long they may take together, in ms. */
 const [leastSamples, mostSamples, budget] = [5, 15, 500]
 /** What takes longer than this with what prepares it, in ms, gets few samples; and what takes very long, one. */
-const slow = 1_000
-const verySlow = 4_000
+const slow = 500
+const verySlow = 2_500
+/** A run that takes this long has warmed up by itself. */
+const warm = 1_000
 const fewSamples = 3
 /** Of all figures of this process. */
 let fewest = leastSamples
@@ -66,25 +68,19 @@ export interface Timed<I, O> {
  *
  * What is slow has warmed up within its first run, which then counts as a sample.
  */
-export function timed<I, O>(task: Timed<I, O>): number {
-  const startMs = performance.now()
-  const first = once(task)
-  const cost = performance.now() - startMs
+export const timed = <I, O>(task: Timed<I, O>): number => timedStages(() => [once(task)])[0] as number
+
+/** The same for several stages that share a setup. `run` returns the time of each. */
+export function timedStages(run: () => readonly number[]): readonly number[] {
+  const elapsed = stopwatch()
+  const first = run()
+  const cost = elapsed()
   const count = cost > verySlow ? 1 : cost > slow ? fewSamples : leastSamples
   fewest = Math.min(fewest, count)
-  const counted = first > slow ? [first] : []
-  return median([...counted, ...sampled(task, count - counted.length)])
-}
-
-function sampled<I, O>(task: Timed<I, O>, least: number): number[] {
-  const times: number[] = []
-  const startMs = performance.now()
-  while (
-    times.length < least ||
-    (least === leastSamples && times.length < mostSamples && performance.now() - startMs < budget)
-  )
-    times.push(once(task))
-  return times
+  const samples = first.every(ms => ms > warm) ? [first] : []
+  const isQuick = (): boolean => count === leastSamples && samples.length < mostSamples && elapsed() - cost < budget
+  while (samples.length < count || isQuick()) samples.push(run())
+  return first.map((_, stage) => median(samples.map(times => times[stage] as number)))
 }
 
 /** The milliseconds of one run. */

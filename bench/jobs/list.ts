@@ -4,7 +4,7 @@ import { atMost, otherCrdts, ratioToBest } from './goal'
 import { expectEqual, type Job, type Measured, type Plan, scaled, steps, timed } from './job'
 
 const n = 10_000
-/** The steps of libraries that are fast enough for more than 200. */
+/** The steps of libraries that are fast enough for more than 100. */
 const stepCounts: Readonly<Record<string, number>> = { 'meldkit-text': n, immutable: n, mutative: n, immer: 1_000 }
 
 export const listSnapshots: Job = {
@@ -16,7 +16,7 @@ export const listSnapshots: Job = {
   shape: 'list',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [atMost('us', 8, '≤8 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],
-  run: ({ list }, plan) => list && stepping(list, list.set, plan, stepCounts[plan.peer] ?? 200),
+  run: ({ list }, plan) => list && stepping(list, list.set, plan, stepCounts[plan.peer] ?? 100),
 }
 
 export const listDrafts: Job = {

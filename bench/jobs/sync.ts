@@ -1,7 +1,7 @@
 /** Jobs that bring a replica up to date with one that it shares its history with. */
 import type { MapShape } from '../peers/peer'
 import { atMost, ratio } from './goal'
-import { expectEqual, filled, type Job, type Measured, type Plan, scaled, timed } from './job'
+import { expectEqual, filled, type Job, type Measured, once, type Plan, scaled, timedStages } from './job'
 
 const n = 100_000
 const differences = [1, 10, 1_000]
@@ -11,7 +11,7 @@ export const merge: Job = {
   name: 'merge',
   title: 'Merging map replicas',
   about:
-    'Two new, synced replicas in one process hold 100,000 entries. One overwrites some, one transaction each, and the other merges it. Meldkit, json-joy, Automerge, TinyBase and the non-CRDTs merge values; the rest encode and apply a delta. A “decoded” replica shares no structure with the source.',
+    'Two new, synced replicas in one process hold 100,000 entries. One overwrites 1, then 10, then 1,000, one transaction each. The other merges it after each stage. Meldkit, json-joy, Automerge, TinyBase and the non-CRDTs merge values; the rest encode and apply a delta. A “decoded” replica shares no structure with the source.',
   shape: 'map',
   columns: differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' })),
   goals: [
@@ -22,7 +22,7 @@ export const merge: Job = {
   run({ map }, plan) {
     if (map === undefined) return
     const take = map.merge ?? viaBytes(map)
-    return take && sync(map, plan, take)
+    return take && sync(map, plan, take, false)
   },
 }
 
@@ -30,7 +30,7 @@ export const delta: Job = {
   name: 'delta',
   title: 'Sending map deltas',
   about:
-    'Like `merge`, but the delta is computed, encoded, decoded and merged. Meldkit uses `diff`, or `changesSince` if “decoded”. Bytes include a request that grows with the document (TinyBase’s hashes).',
+    'Like `merge`, but the delta is computed, encoded, decoded and merged. Meldkit uses `diff`, or `changesSince` if “decoded”. Bytes are counted with new replicas for each stage. They include a request that grows with the document (TinyBase’s hashes).',
   shape: 'map',
   columns: [
     ...differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' as const })),
@@ -45,7 +45,7 @@ export const delta: Job = {
   ],
   run({ map }, plan) {
     const take = map && viaBytes(map)
-    return take && sync(map, plan, take)
+    return take && sync(map, plan, take, true)
   },
 }
 
@@ -60,7 +60,7 @@ function viaBytes({ since, apply, requestBytes }: MapShape<unknown>): Take | und
   }
 }
 
-function sync(map: MapShape<unknown>, plan: Plan, take: Take): Measured | undefined {
+function sync(map: MapShape<unknown>, plan: Plan, take: Take, countsBytes: boolean): Measured | undefined {
   const { decode, fork } = map
   if (decode === undefined) return
   const size = scaled(plan, n)
@@ -79,26 +79,33 @@ function sync(map: MapShape<unknown>, plan: Plan, take: Take): Measured | undefi
     const target = fork?.(source, id++) ?? decode(stored, id++)
     return { source, target: take(target, source) }
   }
+  const numbersOf = (wanted: number): readonly number[] =>
+    Array.from({ length: Math.min(wanted, size - 1) }, (_, i) => size + wanted + i)
+  const times = timedStages(() => {
+    let { source, target } = pair()
+    return differences.map(numbersOf).map(numbers =>
+      once({
+        prepare() {
+          source = write(source, numbers)
+        },
+        work: () => take(target, source),
+        check(merged) {
+          target = merged
+          for (const number of [numbers[0], numbers.at(-1)] as number[])
+            expectEqual(map.get(merged, keyOf(number)), number, 'a new value')
+        },
+      }),
+    )
+  })
   const values: Record<string, number> = {}
-  for (const wanted of differences) {
-    const numbers = Array.from({ length: Math.min(wanted, size - 1) }, (_, i) => size + 1 + i)
-    let bytes: number | undefined
-    const sent = (count: number): void => {
-      bytes = count
-    }
-    values[`ms${wanted}`] = timed({
-      prepare: () => {
-        const { source, target } = pair()
-        return { source: write(source, numbers), target }
-      },
-      work: ({ source, target }) => take(target, source, sent),
-      check: target => {
-        for (const number of [numbers[0], numbers.at(-1)] as number[]) {
-          expectEqual(map.get(target, keyOf(number)), number, 'a new value')
-        }
-      },
+  for (const [stage, wanted] of differences.entries()) {
+    values[`ms${wanted}`] = times[stage] as number
+    if (!countsBytes) continue
+    // Some libraries send all earlier deletions again, so a stage would pay for those before it.
+    const { source, target } = pair()
+    take(target, write(source, numbersOf(wanted)), bytes => {
+      values[`bytes${wanted}`] = bytes
     })
-    if (bytes !== undefined) values[`bytes${wanted}`] = bytes
   }
   return { values, ...(atOnce && { note: 'overwrites in one transaction' }) }
 }

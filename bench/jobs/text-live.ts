@@ -1,6 +1,7 @@
 /** The job in which two replicas edit a text at the same time and hear of each other as they did when it was recorded. */
 import type { TextShape } from '../peers/peer'
 import { type LiveTrace, liveTrace } from '../traces'
+import { affordableShare } from './affordable'
 import { expectEqual, type Job, timed } from './job'
 import { expectText, noteOf, textJob } from './text'
 
@@ -27,50 +28,83 @@ export const textLive: Job = {
     // A part of a live session would end in a text that the recording does not tell.
     const all = plan.scale === 1 ? liveTrace('friendsforever') : undefined
     if (text === undefined || edit === undefined || apply === undefined || all === undefined) return
-    const { ids, end } = idsFor(text, all)
-    let last: Session | undefined
-    const live = timed({
-      prepare: () => undefined,
-      work: () => replayLive(text, all, ids),
-      check(session) {
-        for (const doc of session.docs) expectText(text, doc, end)
-        last = session
-      },
-    })
-    const { docs, updates } = last as unknown as Session
+    const { ms: live, docs, updates, end } = asRecorded(text, all)
+    const countOf = (share: number): number => Math.ceil(updates.length * share)
+    const count = countOf(affordableShare(share => updates.slice(0, countOf(share)).reduce(apply, text.create(9))))
+    const some = updates.slice(0, count)
+    const isAll = count === updates.length
     const fresh = timed({
       prepare: () => text.create(9),
-      work: doc => updates.reduce(apply, doc),
-      check: doc => expectText(text, doc, end),
+      work: doc => some.reduce(apply, doc),
+      check: doc =>
+        isAll ? expectText(text, doc, end) : expectEqual(text.view(doc).length, lengthAfter(all, count), 'the length'),
     })
+    const counts = [count, updates.length].map(count => count.toLocaleString('en'))
     return {
       values: {
         live,
-        fresh,
+        fresh: (fresh * updates.length) / count,
         updates: updates.reduce((sum, { length }) => sum + length, 0),
         bytes: (text.encodeDense ?? text.encode)?.(docs[0]).length ?? Number.NaN,
       },
-      ...noteOf([text.note, end === all.end ? undefined : 'the final order differs']),
+      ...noteOf([
+        text.note,
+        end === all.end ? undefined : 'the final order differs',
+        isAll ? undefined : `new replica: ${counts.join(' of ')} updates, scaled`,
+      ]),
     }
   },
 }
 
+/** No character of the recording is deleted twice. */
+const lengthAfter = ({ edits }: LiveTrace, count: number): number =>
+  edits
+    .slice(0, count)
+    .flatMap(({ patches }) => patches)
+    .reduce((length, [, deleted, inserted]) => length - deleted + inserted.length, 0)
+
 /**
- * At one place both writers inserted at the same time, and which insert stands first depends on their ids. The ids with
- * which the text ends as it was recorded; where it ends otherwise with all, the text in which both replicas end.
+ * At one position both writers inserted at the same time, and their ids decide which insert comes first. This measures with the ids
+ * that give the recorded text, if any do. It tries the likelier ones first, since one replay can take minutes.
  */
-function idsFor(text: TextShape<unknown>, all: LiveTrace): { readonly ids: readonly number[]; readonly end: string } {
-  const upwards = Array.from({ length: all.writers }, (_, i) => i + 1)
-  const found = (ids: readonly number[]) => {
-    const [end, ...others] = replayLive(text, all, ids).docs.map(doc => text.view(doc)) as [string, ...string[]]
-    if (others.some(other => other !== end)) throw new Error('The replicas differ at the end.')
-    expectEqual(end.length, all.end.length, 'the length of the text')
-    return { ids, end }
-  }
-  const first = found(upwards)
+function asRecorded(text: TextShape<unknown>, all: LiveTrace): MeasuredSession {
+  const ids = isFirstIdFirst(text) ? [1, 2] : [2, 1]
+  const first = measured(text, all, ids)
   if (first.end === all.end) return first
-  const second = found(upwards.toReversed())
+  const second = measured(text, all, ids.toReversed())
   return second.end === all.end ? second : first
+}
+
+function isFirstIdFirst(text: TextShape<unknown>): boolean {
+  const tie: LiveTrace = {
+    writers: 2,
+    edits: [
+      { writer: 0, receives: [], patches: [[0, 0, '()']] },
+      { writer: 0, receives: [], patches: [[1, 0, 'a']] },
+      { writer: 1, receives: [0], patches: [[1, 0, 'b']] },
+    ],
+    rest: [[2], [1]],
+    end: '(ab)',
+  }
+  return text.view(replayLive(text, tie, [1, 2]).docs[0]) === tie.end
+}
+
+type MeasuredSession = Session & { readonly ms: number; readonly end: string }
+
+function measured(text: TextShape<unknown>, all: LiveTrace, ids: readonly number[]): MeasuredSession {
+  let last: Session | undefined
+  let end: string | undefined
+  const ms = timed({
+    prepare: () => undefined,
+    work: () => replayLive(text, all, ids),
+    check(session) {
+      end ??= text.view(session.docs[0])
+      expectEqual(end.length, all.end.length, 'the length of the text')
+      for (const doc of session.docs) expectText(text, doc, end)
+      last = session
+    },
+  })
+  return { ...(last as Session), ms, end: end as string }
 }
 
 function replayLive(text: TextShape<unknown>, { edits, rest }: LiveTrace, ids: readonly number[]): Session {

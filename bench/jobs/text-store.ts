@@ -3,7 +3,7 @@ import type { TextShape } from '../peers/peer'
 import type { Trace } from '../traces'
 import { atMost, only, ratio } from './goal'
 import { expectEqual, type Job, median, needs, timed } from './job'
-import { affordable, alone, expectText, noteOf, paperTrace, partNote, replay, textJob } from './text'
+import { alone, expectText, noteOf, paperTrace, replay, textJob } from './text'
 
 export const textOpen: Job = {
   ...textJob,
@@ -68,6 +68,8 @@ function opening(text: TextShape<unknown>, stored: Uint8Array, all: Trace, edits
 
 const every = 100
 const samples = 3
+/** After a replay that takes longer, in ms, no more follow. */
+const tooSlow = 2_500
 
 export const textHeap: Job = {
   ...textJob,
@@ -81,11 +83,10 @@ export const textHeap: Job = {
   goals: [only('meldkit-text', atMost('mb', 4, '≤4 MB')), only('meldkit-text', atMost('kb', 4, 'per version ≤4 KB'))],
   run({ text }, plan) {
     if (text === undefined) return
-    const whole = paperTrace(plan)
-    const all = affordable(text, whole)
+    const all = paperTrace(plan)
     const plain = held(text, all, Number.POSITIVE_INFINITY)
-    const values = { mb: plain.bytes / 2 ** 20 / (all.share ?? 1) }
-    const notes = [text.note, plain.note, all.note, partNote('automerge-paper', all, whole)]
+    const values = { mb: plain.bytes / 2 ** 20 }
+    const notes = [text.note, plain.note, all.note]
     if (!text.persistent || !needs(plan, 'kb')) return { values, ...noteOf(notes) }
     const { bytes, versions } = held(text, all, every)
     return { values: { ...values, kb: (bytes - plain.bytes) / versions / 2 ** 10 }, ...noteOf(notes) }
@@ -96,7 +97,7 @@ export const textHeap: Job = {
 function held(text: TextShape<unknown>, trace: Trace, nth: number) {
   // What the first replay leaves, such as compiled code, is not of the text. Slow libraries are measured in it all the same.
   const first = grown(text, trace, nth)
-  if (first.ms > 4_000) return { ...first, note: '1 sample' }
+  if (first.ms > tooSlow) return { ...first, note: '1 sample' }
   const growths = Array.from({ length: samples }, () => grown(text, trace, nth).bytes)
   return { ...first, bytes: median(growths), note: undefined }
 }

@@ -1,6 +1,7 @@
 /** Jobs in which replicas edit a text apart and then merge each other's edits one by one. */
 import type { TextShape } from '../peers/peer'
 import { below, type Random, random } from '../random'
+import { affordableShare } from './affordable'
 import { growth, only, ratio } from './goal'
 import { type Column, expectEqual, type Job, type Measured, scaled, timed } from './job'
 import { noteOf, textJob } from './text'
@@ -12,7 +13,6 @@ const base = 'The replicas share a line of one hundred characters, which one of 
 /** A library that takes longer than this, in ms, is not asked for four times as many edits; nor one whose samples take this together. */
 const tooSlow = 1_000
 const tooSlowTogether = 5_000
-const longTrial = 500
 
 interface Place {
   readonly id: string
@@ -65,15 +65,14 @@ export const textTwentyWriters: Job = {
   run: ({ text }, plan) => text && atPlaces(text, 20, scaled(plan, edits / 20)),
 }
 
-/** What is tried first: a library that takes too long for a part of the edits is not asked for all. */
-const trials = [0.01, 0.03, 0.1]
-
 function atPlaces(text: TextShape<unknown>, writers: number, count: number): Measured | undefined {
   if (text.edit === undefined || text.apply === undefined) return
   const values: Record<string, number> = {}
   const notes = [text.note]
   for (const { id, title, index } of places) {
-    const some = affordable(text, writers, count, index)
+    const some = Math.ceil(
+      count * affordableShare(share => mergeAll(text, apartFrom(text, writers, Math.ceil(count * share), index))),
+    )
     const startMs = performance.now()
     const first = merging(text, writers, some, index)
     // What grows faster than the edits is flattered by this.
@@ -83,16 +82,6 @@ function atPlaces(text: TextShape<unknown>, writers: number, count: number): Mea
     values[`${id}4`] = merging(text, writers, count * larger, index)
   }
   return { values, ...noteOf(notes) }
-}
-
-function affordable(text: TextShape<unknown>, writers: number, count: number, index: Place['index']): number {
-  for (const share of trials) {
-    const some = Math.ceil(count * share)
-    const start = performance.now()
-    mergeAll(text, apartFrom(text, writers, some, index))
-    if (performance.now() - start > longTrial) return some
-  }
-  return count
 }
 
 function merging(text: TextShape<unknown>, writers: number, count: number, index: Place['index']) {

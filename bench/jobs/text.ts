@@ -1,8 +1,9 @@
 /** Jobs that replay recorded edits of a text: here, and at a replica that receives them. */
 import type { Patch, TextShape } from '../peers/peer'
 import { part, type Sequential, sequential, type Trace, trace } from '../traces'
+import { affordableShare } from './affordable'
 import { only, ratio } from './goal'
-import { type Column, expectEqual, type Job, type Measured, needs, type Plan, steps, timed } from './job'
+import { type Column, expectEqual, type Job, type Measured, needs, type Plan, steps, type Timed, timed } from './job'
 
 /** What all jobs on texts have in common. */
 export const textJob = {
@@ -17,7 +18,7 @@ export const textEdits: Job = {
   ...textJob,
   name: 'text-edits',
   title: 'Text edits',
-  about: `One transaction per edit: ${sizes['automerge-paper']} single characters in automerge-paper, ${sizes.rustcode} edits in rustcode and ${sizes['seph-blog1']} in seph-blog1 (both with cut and paste). Only Meldkit and articulated produce an immutable version each time. “Sequence” is the internal layer below \`text\`.`,
+  about: `One transaction per edit: ${sizes['automerge-paper']} single characters in automerge-paper, ${sizes.rustcode} edits in rustcode and ${sizes['seph-blog1']} in seph-blog1 (both with cut and paste). Only Meldkit and articulated produce an immutable version each time. “Sequence” is the internal layer below \`text\`. Collabs stops before the large pastes of rustcode, which take it minutes.`,
   columns: sequential.map(name => ({ id: name, title: name, unit: 'ms' })),
   goals: [
     only('meldkit-text', ratio('automerge-paper', 'json-joy', 1.2, 'automerge-paper ≤1.2× json-joy')),
@@ -30,12 +31,11 @@ export const textEdits: Job = {
       plan,
       text,
       sequential.filter(name => needs(plan, name)),
-      all =>
-        timed({
-          prepare: () => alone(text),
-          work: doc => replay(text, doc, all.patches),
-          check: doc => expectText(text, doc, all.end),
-        }),
+      all => ({
+        prepare: () => alone(text),
+        work: doc => replay(text, doc, all.patches),
+        check: doc => expectText(text, doc, all.end),
+      }),
     ),
 }
 
@@ -48,13 +48,11 @@ export const textOneChange: Job = {
   goals: [only('meldkit-text', ratio('ms', 'json-joy', 0.35, '≤0.35× json-joy'))],
   run: ({ text }, plan) =>
     text &&
-    overPaper(plan, text, all =>
-      timed({
-        prepare: () => alone(text),
-        work: doc => text.spliceAll(doc, all.patches),
-        check: doc => expectText(text, doc, all.end),
-      }),
-    ),
+    overPaper(plan, text, all => ({
+      prepare: () => alone(text),
+      work: doc => text.spliceAll(doc, all.patches),
+      check: doc => expectText(text, doc, all.end),
+    })),
 }
 
 export const textUpdates: Job = {
@@ -70,18 +68,16 @@ export const textUpdates: Job = {
   run({ text }, plan) {
     if (text?.edit === undefined) return
     let bytes = 0
-    const measured = overPaper(plan, text, all =>
-      timed({
-        prepare: () => text.create(1),
-        work(doc) {
-          bytes = 0
-          return replay(text, doc, all.patches, update => {
-            bytes += update.length / (all.share ?? 1)
-          })
-        },
-        check: doc => expectText(text, doc, all.end),
-      }),
-    )
+    const measured = overPaper(plan, text, all => ({
+      prepare: () => text.create(1),
+      work(doc) {
+        bytes = 0
+        return replay(text, doc, all.patches, update => {
+          bytes += update.length / (all.share ?? 1)
+        })
+      },
+      check: doc => expectText(text, doc, all.end),
+    }))
     return { ...measured, values: { ...measured.values, bytes: Math.round(bytes) } }
   },
 }
@@ -173,29 +169,24 @@ export function noteOf(notes: readonly (string | undefined)[]): { readonly note?
   return note === '' ? {} : { note }
 }
 
-/** What a library may take for a session, in ms; one that takes longer replays the first part, which flatters it if its edits get slower. */
-const replayMs = 5_000
-const trial = 0.02
-
-export function affordable(text: TextShape<unknown>, all: Trace): Trace {
-  const patches = all.patches.slice(0, Math.ceil(all.patches.length * trial))
-  replay(text, alone(text), patches)
-  // The first one warmed up.
-  const startMs = performance.now()
-  replay(text, alone(text), patches)
-  const expectedMs = (performance.now() - startMs) / trial
-  if (expectedMs <= 2 * replayMs) return all
-  const share = replayMs / expectedMs
-  return { ...part(all, Math.ceil(all.patches.length * share)), share }
-}
-
 /** Says so where it is not all of a trace. */
-export function partNote(name: Sequential, some: Trace, all: Trace): string | undefined {
+function partNote(name: Sequential, some: Trace, all: Trace): string | undefined {
   const counts = [some, all].map(({ patches }) => patches.length.toLocaleString('en'))
   return some === all ? undefined : `${counts.join(' of ')} ${name} edits, scaled`
 }
 
-type Work = (all: Trace) => number
+type Work = (all: Trace) => Timed<unknown, unknown>
+
+function affordable(all: Trace, taskOf: Work): Trace {
+  const share = affordableShare(share => {
+    // A trial is not checked, so it needs no end.
+    const { prepare, work } = taskOf({ patches: all.patches.slice(0, Math.ceil(all.patches.length * share)), end: '' })
+    work(prepare())
+  })
+  return share === 1 ? all : shareOf(all, share)
+}
+
+const shareOf = (all: Trace, share: number): Trace => ({ ...part(all, Math.ceil(all.patches.length * share)), share })
 
 function overPaper(plan: Plan, text: TextShape<unknown>, work: Work): Measured {
   const { values, ...rest } = overTraces(plan, text, ['automerge-paper'], work)
@@ -208,8 +199,9 @@ function overTraces(plan: Plan, text: TextShape<unknown>, names: readonly Sequen
   for (const name of names) {
     const all = trace(name, plan.scale)
     if (all === undefined) continue
-    const some = affordable(text, all)
-    values[name] = work(some) / (some.share ?? 1)
+    // Collabs takes minutes for the large pastes in the second half of rustcode, which no trial reaches.
+    const some = plan.peer === 'collabs' && name === 'rustcode' ? shareOf(all, 0.5) : affordable(all, work)
+    values[name] = timed(work(some)) / (some.share ?? 1)
     notes.push(all.note, partNote(name, some, all))
   }
   return { values, ...noteOf(notes) }

@@ -16,7 +16,7 @@ export const snapshots: Job = {
   run({ map }, plan) {
     const { snapshot, read } = map ?? {}
     if (map === undefined || snapshot === undefined || read === undefined) return
-    const { steps: count, note } = steps(plan, n, persistent.includes(plan.peer) ? n : 200)
+    const { steps: count, note } = steps(plan, n, persistent.includes(plan.peer) ? n : 100)
     const size = scaled(plan, n)
     let doc = filled(map, size)
     let next = size

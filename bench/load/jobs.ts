@@ -43,6 +43,7 @@ export const idle =
       await expectAll([clients], { letters: 0, rows: 1 })
       await pause(restMs)
       const heap = (await server.call('heapBytes')) - before
+      await run.meet?.()
       const used = await during(server, () => pause(signsMs * run.scale))
       return {
         heap: heap / count / 1024,

@@ -5,7 +5,7 @@
 import { parseArgs } from 'node:util'
 import { random } from '../random'
 import { compare } from '../store/against'
-import { attempt, inRounds } from '../store/attempts'
+import { attempt, idleTogether, inRounds, type Meet } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flagsWithCommit } from '../store/flags'
 import type { Figures, Run } from '../store/jobs'
@@ -25,20 +25,22 @@ interface Job {
   readonly run: (run: Run) => Promise<Figures>
   /** Short jobs run several times, and the median is shown. */
   readonly isShort?: true
+  /** The servers are prepared in turn, and then wait at the same time. */
+  readonly isIdle?: true
   readonly takesPart: (peer: LoadPeer) => boolean
 }
 const all = () => true
 const withDocument = ({ isBare }: LoadPeer) => isBare !== true
 const ours = ({ name }: LoadPeer) => name === 'meldkit'
 const jobs: Readonly<Record<string, Job>> = {
-  'typing-100': { run: typing(100), isShort: true, takesPart: all },
+  'typing-100': { run: typing(100), takesPart: all },
   'typing-300': { run: typing(300), takesPart: all },
   'typing-1000': { run: typing(1000), takesPart: all },
   'join-text': { run: join(1000, { letters: 100_000, rows: 0 }), takesPart: withDocument },
   // Fewer, since Yjs needs some 50 ms for each at the client.
   'join-map': { run: join(250, { letters: 0, rows: 10_000 }), takesPart: withDocument },
-  'idle-clients': { run: idle(1, 1000), takesPart: withDocument },
-  'idle-documents': { run: idle(5000, 5000), takesPart: withDocument },
+  'idle-clients': { run: idle(1, 1000), isIdle: true, takesPart: withDocument },
+  'idle-documents': { run: idle(5000, 5000), isIdle: true, takesPart: withDocument },
   relay: { run: relay, isShort: true, takesPart: ours },
   register: { run: register, isShort: true, takesPart: ours },
 }
@@ -58,11 +60,15 @@ if (options.against !== undefined) {
   process.exit()
 }
 const measured: Measured = new Map()
-for (const [name, { run, isShort, takesPart }] of Object.entries(jobs)) {
+for (const [name, { run, isShort, isIdle, takesPart }] of Object.entries(jobs)) {
   if (!isWanted(name)) continue
-  const measure = (peer: LoadPeer) =>
-    attempt(`${name} ${peer.name}`, () => run({ file: options.side as string, peer: peer.name, scale }))
-  measured.set(name, await inRounds(isShort ? rounds : 1, peers.filter(takesPart), order, measure))
+  const measure = (peer: LoadPeer, meet?: Meet) =>
+    attempt(`${name} ${peer.name}`, () => run({ file: options.side as string, peer: peer.name, scale, meet }))
+  const some = peers.filter(takesPart)
+  measured.set(
+    name,
+    await (isIdle ? idleTogether(some, order, measure) : inRounds(isShort ? rounds : 1, some, order, measure)),
+  )
 }
 
 const tables = tablesOf(measured)

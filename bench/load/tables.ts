@@ -65,7 +65,7 @@ const joining: Table = {
 const idle: Table = {
   title: 'Idle clients',
   about:
-    '1,000 clients share one document, or 5,000 have one each. For 30 s they exchange only heartbeats. The server’s heap includes documents and connections.',
+    '1,000 clients share one document, or 5,000 have one each. For 30 s they exchange only heartbeats. The three servers idle at the same time, and each counts its own CPU time. The server’s heap includes documents and connections.',
   columns: [
     { title: 'heap KB/client', of: of('heap') },
     { title: '% of a core', of: of('cpu') },
@@ -149,7 +149,7 @@ export function loadPage({ tables, rounds, ...run }: LoadPage): string {
 
 ${runLine({ ...run, part: 'load' })}
 
-The jobs with 100 clients, the relay and the register show medians of ${rounds} runs. The rest ran once. Every client received all changes.
+The relay and the register show medians of ${rounds} runs. The rest ran once. Every client received all changes.
 
 ${peers.join('\n')}
 

@@ -35,13 +35,19 @@ export const opening =
       },
     )
 
-export async function idleAndReopen({ server, clients, url, count, heap }: Rooms, { scale }: Run): Promise<Figures> {
+/** In 30 s every server exchanges heartbeats with each client. */
+export async function idle({ server, count }: Rooms, { scale, meet }: Run): Promise<Figures> {
+  await meet?.()
+  await pause(restMs)
+  const { cpuMs, bytes, ms } = await during(server, () => pause(30_000 * scale))
+  return { cpu: (cpuMs / ms) * 100, bytes: (bytes / ms / count) * 1000 }
+}
+
+export async function reopen({ server, clients, url, count, heap }: Rooms): Promise<Figures> {
   const unload = async () => {
     await clients.call('close')
     if ((await server.call('untilUnloaded')) !== count) throw new Error('Not all documents were saved.')
   }
-  await pause(restMs)
-  const idle = await during(server, () => pause(30_000 * scale))
   await unload()
   await pause(2 * restMs)
   const closed = await heap()
@@ -50,11 +56,5 @@ export async function idleAndReopen({ server, clients, url, count, heap }: Rooms
     reopened.push(await clients.call('open', url, 1))
     await unload()
   }
-  return {
-    warm: await clients.call('open', url, count),
-    closed,
-    cpu: (idle.cpuMs / idle.ms) * 100,
-    bytes: (idle.bytes / idle.ms / count) * 1000,
-    reopen: median(reopened),
-  }
+  return { warm: await clients.call('open', url, count), closed, reopen: median(reopened) }
 }

@@ -1,13 +1,13 @@
 /** `npm run bench -- rooms`: thousands of documents with one client each, beside other servers. Called by run.mjs. */
 import { parseArgs } from 'node:util'
 import { random } from '../random'
-import { attempt, inRounds } from '../store/attempts'
+import { attempt, idleTogether, inRounds, type Meet } from '../store/attempts'
 import { chosen } from '../store/chosen'
 import { flagsWithRounds } from '../store/flags'
 import type { Figures } from '../store/jobs'
 import { writePage } from '../store/pages'
 import { versionsOf } from '../versions'
-import { idleAndReopen, opening } from './jobs'
+import { idle, opening, reopen } from './jobs'
 import { roomPeers } from './peer'
 import { roomsPage, roomsTable } from './tables'
 
@@ -21,8 +21,14 @@ const order = random(seed)
 const started = performance.now()
 const measured: ReadonlyMap<string, Figures>[] = []
 for (const count of counts.filter(isWanted)) {
-  const run = (peer: string) => opening(Number(count), idleAndReopen)({ file: options.side as string, peer, scale })
-  measured.push(await inRounds(rounds, peers, order, ({ name }) => attempt(`${count} ${name}`, () => run(name))))
+  const run = (more: typeof idle, peer: string, meet?: Meet) =>
+    attempt(`${count} ${more.name} ${peer}`, () =>
+      opening(Number(count), more)({ file: options.side as string, peer, scale, meet }),
+    )
+  // A larger run already averages over thousands of documents.
+  const timed = await inRounds(count === counts[0] ? rounds : 1, peers, order, ({ name }) => run(reopen, name))
+  const idling = await idleTogether(peers, order, ({ name }, meet) => run(idle, name, meet))
+  measured.push(new Map([...timed].map(([name, figures]) => [name, { ...idling.get(name), ...figures }])))
 }
 
 const table = roomsTable(counts.filter(isWanted).map(Number), peers, measured)

@@ -19,17 +19,54 @@ export async function inRounds<P extends { readonly name: string }>(
   return new Map([...found].map(([name, all]) => [name, medians(all)]))
 }
 
+export type Meet = () => Promise<void>
+
+/**
+ * Runs jobs that end with a long wait. Each has the machine to itself until it calls `meet` or ends. Then all wait at the same time.
+ *
+ * Only bytes and the CPU time of a process can be measured after `meet`. The jobs must not reject.
+ */
+export async function waitingTogether<J, R>(jobs: readonly J[], run: (job: J, meet: Meet) => Promise<R>): Promise<R[]> {
+  let release = (): void => {}
+  const released = new Promise<void>(resolve => {
+    release = resolve
+  })
+  const running: Promise<R>[] = []
+  for (const job of jobs)
+    await new Promise<void>(startNext => {
+      const meet: Meet = () => {
+        startNext()
+        return released
+      }
+      running.push(run(job, meet).finally(startNext))
+    })
+  release()
+  return Promise.all(running)
+}
+
+/** Like one round of `inRounds`, for a job that calls `meet`. */
+export async function idleTogether<P extends { readonly name: string }>(
+  peers: readonly P[],
+  order: Random,
+  job: (peer: P, meet: Meet) => Promise<Figures | undefined>,
+): Promise<ReadonlyMap<string, Figures>> {
+  const all = await waitingTogether(
+    shuffled(peers, order),
+    async (peer, meet) => [peer.name, await job(peer, meet)] as const,
+  )
+  return new Map(all.flatMap(([name, figures]) => (figures === undefined ? [] : [[name, figures] as const])))
+}
+
 /** Runs one job, and tells whoever watches a long run what it found; undefined if it failed. */
 export async function attempt(what: string, job: () => Promise<Figures>): Promise<Figures | undefined> {
-  process.stderr.write(what)
   const startMs = performance.now()
   const seconds = () => `${((performance.now() - startMs) / 1000).toFixed(1)} s`
   try {
     const figures = await job()
-    process.stderr.write(` ${JSON.stringify(figures)} ${seconds()}\n`)
+    process.stderr.write(`${what} ${JSON.stringify(figures)} ${seconds()}\n`)
     return figures
   } catch (error) {
-    process.stderr.write(`\n${what} failed after ${seconds()}: ${error instanceof Error ? error.stack : error}\n`)
+    process.stderr.write(`${what} failed after ${seconds()}: ${error instanceof Error ? error.stack : error}\n`)
     process.exitCode = 1
     return undefined
   }

@@ -2,6 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Meet } from './attempts'
 import { type Child, withChildren } from './children'
 import { latencies, quantiles } from './latency'
 
@@ -10,6 +11,8 @@ export interface Run {
   readonly file: string
   readonly peer: string
   readonly scale: number
+  /** Resolves when the other runs are ready to wait too, see `waitingTogether`. */
+  readonly meet?: Meet | undefined
 }
 
 export type Figures = Readonly<Record<string, number | undefined>>

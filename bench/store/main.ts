@@ -22,8 +22,8 @@ const offers = [1_000, 5_000, 20_000, 50_000, 100_000, 200_000]
 /** Of the changes of a point so many must come while it is measured, or its store is not asked for more. */
 const carriedLeast = 0.95
 const jobs = { local, replicate, 'first-sync': firstSync, reconnect, restart }
-/** They count bytes and turns, which hardly differ from run to run. */
-const once: readonly string[] = ['reconnect', 'restart']
+/** The first takes many samples by itself. The others count bytes and turns, which hardly differ from run to run. */
+const once: readonly string[] = ['replicate', 'reconnect', 'restart']
 const names = [...Object.keys(jobs), 'load']
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]
 const wanted = positionals.slice(1)

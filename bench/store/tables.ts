@@ -135,7 +135,7 @@ export function storePage({ tables, rounds, ...run }: StorePage): string {
   const runs =
     rounds === 1
       ? 'Each job ran once.'
-      : `Figures are medians of ${rounds} runs; the load curve and reconnects ran once.`
+      : `Local changes and the first sync are medians of ${rounds} runs. The rest ran once.`
   return `# One client and one server
 
 ${runLine({ ...run, part: 'store' })}

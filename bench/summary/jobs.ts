@@ -26,7 +26,7 @@ export const dataTypes =
   async (peer, { bundles, scale }) => {
     const measured = await answerOf<Measured>(join(bundles, 'worker.mjs'), job, peer, String(scale), column ?? '')
     if (!measured) throw new Error(`${peer} has no result in ${job}.`)
-    if (/edits, scaled|made up/.test(measured.note ?? '')) process.stderr.write(` (${measured.note})`)
+    if (/edits, scaled|made up/.test(measured.note ?? '')) process.stderr.write(`${job} ${peer}: ${measured.note}\n`)
     return measured.values
   }
 
