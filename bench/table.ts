@@ -57,8 +57,8 @@ const lawShapes = shapes.filter(
 )
 const ask = asker(options.worker as string, options.kept)
 const abouts = new Map<string, About>()
-// Nothing is timed here, so that the cores share the work.
-const waiting = [...wantedPeers]
+// Nothing is timed here, so the cores share the work. The slowest libraries come last in the list, and start first.
+const waiting = wantedPeers.toReversed()
 await Promise.all(
   cpus().map(async () => {
     for (let peer = waiting.shift(); peer !== undefined; peer = waiting.shift()) {

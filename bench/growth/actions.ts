@@ -92,11 +92,11 @@ async function timed(client: Copy, most: number): Promise<number> {
   const startMs = nowMs()
   const cpu = process.cpuUsage()
   let made = 0
-  while (made < most && nowMs() < startMs + slice.ms) {
+  do {
     client.increment()
     await null
     made++
-  }
+  } while (made < most && nowMs() < startMs + slice.ms)
   const ms = nowMs() - startMs
   const { user, system } = process.cpuUsage(cpu)
   return Math.min(ms, (user + system) / 1000) / made

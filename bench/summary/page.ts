@@ -46,9 +46,15 @@ function amount(value: number, unit: Row['unit']): string {
   return value < 1e6 ? `${figure(value / 1e3)} KB` : `${figure(value / 1e6)} MB`
 }
 
+function tally(lines: readonly Line[]): string {
+  const counts = [...new Set(lines.map(({ peer }) => peer))].map(peer => {
+    const own = lines.filter(line => line.peer === peer)
+    return `${peer} in ${own.filter(({ outcome }) => outcome === 'better').length} of ${own.length}`
+  })
+  return `Meldkit beats ${new Intl.ListFormat('en').format(counts)}.`
+}
+
 export function summaryText(sections: readonly Section[], run: RunInfo & { readonly rounds: number }): string {
-  const lines = sections.flatMap(({ lines }) => lines)
-  const count = (outcome: Line['outcome']): number => lines.filter(line => line.outcome === outcome).length
   const table = sections.flatMap(({ title, lines }) => [
     `| **${title}** | | | |`,
     ...lines.map(
@@ -57,7 +63,7 @@ export function summaryText(sections: readonly Section[], run: RunInfo & { reado
     ),
   ])
   return paragraphs(
-    `Of these ${lines.length} comparisons, Meldkit wins ${count('better')} and loses ${count('worse')}. It is within 10% in ${count('equal')}.`,
+    `Each row compares Meldkit with another library in the same run. ${tally(sections.flatMap(({ lines }) => lines))}`,
     '![The table below as bars: how much better or worse Meldkit is than each library](benchmarks/summary.svg)',
     ['| | Meldkit | other library | Meldkit is |', '|---|--:|--:|---|', ...table].join('\n'),
     '## What the rows measure',

@@ -2,9 +2,9 @@
 import { svgOf } from '../store/chart'
 import type { Line, Section } from './page'
 
-const [width, lineHeight, top, left] = [760, 19, 34, 12]
+const [width, lineHeight, top, left] = [800, 19, 34, 12]
 /** The columns of the peers' names, and of the bars with their labels. */
-const [peersAt, barsFrom, barsTo] = [246, 426, 670]
+const [peersAt, barsFrom, barsTo] = [262, 456, 700]
 /** A longer bar is cut off, so that one outlier does not flatten the rest. Its label has the true factor. */
 const mostFactor = 10
 

@@ -70,7 +70,7 @@ export const groups: readonly Group[] = [
       'A new process replays the first 20,000 edits of rustcode, and another those of seph-blog1, without any warm-up. The times are added. Both traces include pastes. The stores share one process, batch their updates and yield every 100 edits. Beside them, Yjs edits a bare document, or applies each update to a second one. The 5,000 keystrokes are the start of automerge-paper.',
     rows: [
       ...[
-        row('cold-edit', 'Make 2 × 20,000 edits', session('edit', ...texts), ms, [0.5, 0.25]),
+        row('cold-edit', 'Make 40,000 edits', session('edit', ...texts), ms, [0.5, 0.25]),
         row('cold-update', 'Make them and encode each', session('update', ...texts), ms, [0.5, 0.25]),
         row('cold-receive', 'Receive them one by one', session('receive', ...texts), ms, [0.5, 0.25]),
         row('cold-store-edit', 'Make them in a store', session('edit', 'meldkit-store', 'yjs'), ms),
