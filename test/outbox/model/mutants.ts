@@ -54,7 +54,7 @@ export const mutants: readonly Mutant[] = [
   {
     // Without blanks on both sides nothing goes wrong, because the rebase then gives insertions new neighbors.
     name: 'the server publishes a void without its blank',
-    seed: 22,
+    seed: 125,
     apply: replacing(
       checks,
       'safeBlank',
