@@ -19,6 +19,8 @@ export async function program(name: string): Promise<string> {
     tsconfig: join(root, 'tsconfig.json'),
     packages: 'external',
     sourcemap: 'inline',
+    // Each start of the program would read them.
+    sourcesContent: false,
     logLevel: 'silent',
   })
   process.once('exit', () => rmSync(outfile, { force: true }))
