@@ -166,8 +166,9 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
 function flushed(scope: unknown): OpenChange {
   const { change } = scope as ChangeScope
   const { flush } = change
+  if (flush === undefined) return change
   change.flush = undefined
-  flush?.()
+  flush()
   return change
 }
 

@@ -116,7 +116,7 @@ interface Run extends Session {
   readonly sources: Map<unknown, Part>
 }
 
-const outer = {}
+const outer = /* @__PURE__ */ Object.freeze({})
 
 /** Made at first use: support for maps and sets is a global switch of Immer. */
 const immer: () => Immer = /* @__PURE__ */ once(() => {

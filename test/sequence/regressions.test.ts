@@ -1,14 +1,18 @@
 // Faults that were found and must not come back, each as the smallest history that showed it.
 
 import {
+  type AnyCrdt,
   at,
   change,
   compact,
+  decode,
   diff,
   encode,
+  list,
   lwwRegister,
   merge,
   orMap,
+  reconcile,
   replica,
   struct,
   text,
@@ -90,4 +94,18 @@ test('compaction keeps the tombstones that a pending letter will need once its n
   const [bob] = change(Text, merge(Text, replica(Text, 'bob'), typed), edit => edit.delete(1, 2))
   const [compacted] = compact(Text, merge(Text, bob, pending), versionOf(bob.seen))
   expect(view(Text, merge(Text, compacted, neighbour))).toBe('ade')
+})
+
+// Two writers named "alice" stand for a peer that forges an edit of characters that the real one has not typed yet.
+test.each<[string, AnyCrdt, (letters: string) => unknown]>([
+  ['text', text(), letters => letters],
+  ['list', list(), letters => [...letters]],
+])('%s: an edit that waits for future dots of the local writer is applied when it uses them', (_, type, of) => {
+  const [start] = reconcile(type, replica(type, 'alice'), of('a'))
+  const [forged] = reconcile(type, start, of('ab'))
+  for (const result of ['abc', 'a']) {
+    const [, early] = reconcile(type, replica(type, 'mallory', forged), of(result))
+    const [typed] = reconcile(type, merge(type, start, early), of('ax'))
+    expect(view(type, decode(type, encode(type, typed)))).toEqual(of(result.replace('b', 'x')))
+  }
 })

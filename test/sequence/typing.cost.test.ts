@@ -5,6 +5,7 @@ import {
   change,
   decodeNext,
   deltaStream,
+  emptyDelta,
   encodeNext,
   merge,
   type Replica,
@@ -34,9 +35,9 @@ function stepsOfEdits(start: Replica<Text>, recipe: (edit: TextEdit, i: number) 
   let [out, into] = [deltaStream(), deltaStream()]
   const steps = { edit: 0, receive: 0 }
   for (let i = 0; i < 22; i++) {
-    let delta = undefined as never
+    let delta = emptyDelta(Note)
     const edit = stepsOf(() => {
-      ;[writer, delta] = change(Note, writer, edit => recipe(edit, i)) as never
+      ;[writer, delta] = change(Note, writer, edit => recipe(edit, i))
       if (read) view(Note, writer)
     })
     const [bytes, next] = encodeNext(Note, out, delta)

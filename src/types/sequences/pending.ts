@@ -18,13 +18,21 @@ import { partOfPiece, placePiece } from './integrate'
 import { right } from './run'
 import { appended, type Content, concatenated, spanLengthMax } from './span'
 import { isEmptyTree } from './span-tree'
-import { goneOf, makePending, makePiece, type Pending, type Piece } from './state'
+import { goneOf, makePending, makePiece, type Pending, type Piece, type SequenceState } from './state'
 import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
 
 /** The pending parts with some of them replaced. */
 export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
   const { byParent, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
   editor.pending = makePending(byParent, pieces, gone, lost, dropped, patches)
+}
+
+/**
+ * Returns true if pieces or deletions wait for elements. A forged one may wait for dots of the local writer, so a local insertion
+ * must then go through the join, or the state could not be read back.
+ */
+export function isWaiting<C extends Content>({ pending: { pieces, gone } }: SequenceState<C>): boolean {
+  return pieces.length > 0 || (gone !== null && gone.ids.length > 0)
 }
 
 /** Finds out which deleted elements are not placed, where that was not needed before. */

@@ -7,6 +7,7 @@ import type { Dot } from '../../../core/clock/dot'
 import { emptyReplicaMap, getOf } from '../../../core/clock/replica-map'
 import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
 import { deleteAt, edit, finish, insertAt } from '../editor'
+import { isWaiting } from '../pending'
 import { holderOf, revivalAt } from '../revival'
 import { revivalDelta } from '../revive'
 import { findRun } from '../run-index'
@@ -23,14 +24,15 @@ export function insertItems(scope: Scope<ListState>, index: number, items: Items
   const { length } = items
   const counter = scope.take(length)
   const { writer } = scope
-  const editor = edit(scope.peek(), scope.owner())
+  const joins = isWaiting(scope.peek())
+  const editor = edit(scope.peek(), joins ? null : scope.owner())
   const insert = (from: number, part: Items) => insertAt(editor, writer, counter + from, index + from, part)
   const first = insert(0, length > spanLengthMax ? items.slice(0, spanLengthMax) : items)
   for (let from = spanLengthMax; from < length; from += spanLengthMax)
     insert(from, items.slice(from, from + spanLengthMax))
   const { parentId, parentCounter, side } = first
   const piece = makePiece(writer, counter, length, parentId, parentCounter, side, items)
-  scope.emit(insertDelta(piece), finish(editor))
+  scope.emit(insertDelta(piece), joins ? undefined : finish(editor))
   return counter
 }
 

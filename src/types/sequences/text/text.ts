@@ -11,6 +11,7 @@ import { refuse } from '../../plain'
 import { textContent } from '../content'
 import { textCutting } from '../cut'
 import { type Replacement, replacements } from '../myers'
+import { isWaiting } from '../pending'
 import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
 import { type Node, type Path, pathIn, seekIndex, spanAt } from '../span-tree'
@@ -145,18 +146,19 @@ function spliceText(scope: Scope<TextState>, what: string, index: number, count:
   const { writer } = scope
   const taken = count === 0 ? content.length : 1
   const counter = scope.take(taken)
-  const keystroke = isTail(state) ? editAtCursor(state, writer, counter, index, count, content) : undefined
+  const joins = isWaiting(isTail(state) ? state.base : state)
+  const keystroke = isTail(state) && !joins ? editAtCursor(state, writer, counter, index, count, content) : undefined
   const longer = keystroke && extended(state as Tail, keystroke)
   if (longer !== undefined) {
     scope.emit(keystroke as TextState, longer)
     return
   }
-  const editor = textEditor(state, scope.owner())
+  const editor = textEditor(state, joins ? null : scope.owner())
   const from = cutsPairIn(editor.path, index) ? index - 1 : index
   const to = count === 0 ? from : index + count + Number(cutsPairIn(editor.path, index + count))
   const edited = editTree(editor, writer, counter, from, to - from, content)
   if (edited.next > counter + taken) scope.take(edited.next - counter - taken)
-  scope.emit(edited.delta, edited.state)
+  scope.emit(edited.delta, joins ? undefined : edited.state)
 }
 
 /** The mutators in a scope. */
