@@ -116,5 +116,6 @@ function literalsOf(node) {
 /** A message that only passes on another text, such as the reason of a rule, stays as it is. */
 const isWordy = ({ quasis, value }) => (quasis?.map(({ value }) => value.raw).join('') ?? value).length > 20
 
-/** Returns what a template interpolates, without choices between wordings. */
-const valuesOf = ({ expressions = [] }) => expressions.filter(each => literalsOf(each).length < 2)
+/** Returns what a template interpolates, without choices between wordings and without the form of an id. */
+const valuesOf = ({ expressions = [] }) =>
+  expressions.filter(each => literalsOf(each).length < 2 && each.name !== 'replicaIdForm')

@@ -5,7 +5,7 @@
 import { compareDots, type Dot } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas } from '../core/clock/replica-map'
-import { countLeading } from '../core/collections/search'
+import { countLeading, spliced } from '../core/collections/search'
 import { type Seen, touchesOnlyNamed } from './contract'
 import { type DotFun, joinDotFuns } from './dot-fun'
 
@@ -27,5 +27,5 @@ export function joinLongDotFuns<Value>(
   if (to - from === a.length) return joinDotFuns(a, b, seenByA, seenByB)
   const part = a.slice(from, to)
   const joined = joinDotFuns(part, b, seenByA, seenByB)
-  return joined === part ? a : a.slice(0, from).concat(joined, a.slice(to))
+  return joined === part ? a : spliced(a, from, to, joined)
 }

@@ -7,7 +7,7 @@
  */
 
 import type { Brand } from '../base/brand'
-import { explained, invariant, show } from '../base/error'
+import { invariant, show } from '../base/error'
 
 /** The id of one writer: `name`, or `name#incarnation` for an incarnation above 0. Ids sort by UTF-16 code units. */
 export type ReplicaId = Brand<string, 'ReplicaId'>
@@ -39,9 +39,7 @@ const form = /^[^@#]+(#[1-9][0-9]{0,15})?$/
  */
 export function replicaId(name: string, incarnation = 0): ReplicaId {
   const text = typeof name === 'string' && incarnation !== 0 ? `${name}#${incarnation}` : name
-  invariant(isReplicaId(text), 'replica-id', () =>
-    explained('replica-id', `Replica id: expected ${replicaIdForm}, got ${show(text)}.`, show(text)),
-  )
+  invariant(isReplicaId(text), 'replica-id', () => `Replica id: expected ${replicaIdForm}, got ${show(text)}.`)
   return text
 }
 

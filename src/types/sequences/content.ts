@@ -85,6 +85,7 @@ interface PatchSteps<C extends Content> {
   joinedAbsent(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C> | null
   patchPlaced(editor: Editor<C>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean
   placePatches(editor: Editor<C>, id: ReplicaId, from: number, to: number): void
+  keepAsPatches(span: Span<C>, patches: Patch[]): void
   forgetPatches(editor: Editor<C>, span: Span<C>): void
   replaceContent(editor: Editor<C>, span: Span<C>): void
   patchesSince(newer: SequenceState<C>, older: SequenceState<C>, gap: Gap): PatchCollector<C>

@@ -57,10 +57,7 @@ export function dropElements<C extends Content>(
         const { run, offset, length } = span
         // A pending element holds no replicated data: that waits as a patch.
         orphans.push(pieceOf(span, span.content === null ? null : rules))
-        if (rules !== null && span.isLive)
-          (span.content as readonly unknown[]).forEach((delta, i) => {
-            if (delta !== rules.nothing) held.push({ id: run.id, counter: run.start + offset + i, delta })
-          })
+        rules?.keepAsPatches(span, held)
         cut = addRange(cut, run.id, run.start + offset, run.start + offset + length - 1)
       } else stays.push(span)
     }

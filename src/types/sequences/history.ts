@@ -24,7 +24,7 @@ import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { appendSpan, type Content, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
 import { makePending, makeState, noWriterLog, type Piece, type SequenceState } from './state'
-import { dotsOfPieces, within } from './tombstones'
+import { dotsOfSpans, within } from './tombstones'
 
 /**
  * The state of who has seen just these dots. O(n).
@@ -80,9 +80,7 @@ export function sequenceAt<C extends Content>(
     })
     return parts
   })
-  const placed = dotsOfPieces(
-    spans.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })),
-  )
+  const placed = dotsOfSpans(spans)
   const gone = subtractContexts(dead, placed)
   const nothing = emptyContext()
   const pending = makePending<C>(null, pieces, gone, state.pending.lost, nothing, [])

@@ -39,7 +39,7 @@ import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
 import { isEmptyTree, treeOf } from './span-tree'
 import { emptyState, goneOf, isPlainlyOther, makePending, noWriterLog, type Piece, type SequenceState } from './state'
-import { dotsOfPieces, type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
+import { dotsOfPieces, dotsOfSpans, type Elements, markAllDeleted, markRangeDeleted } from './tombstones'
 import { adopter, type PairVisitor, walkPair } from './walk'
 
 /** The join; `a` itself when `b` adds nothing. `rules` say what is joined within elements, if anything is. */
@@ -204,8 +204,7 @@ function joinTrees<C extends Content>(
   for (const span of dead) markSpanDeleted(editor, span, true)
   for (const span of bare) markSpanDeleted(editor, span, false)
   if (dropped.length > 0) {
-    const seen = dropped.reduce((all, span) => joinContexts(all, seenPart(span, seenByB)), emptyContext())
-    const dots = settledDots(seen, b)
+    const dots = settledDots(seenDots(dropped, seenByB), b)
     if (countReplicas(dots) > 0) dropElements(editor, dots, seenByA, seenByB, rules)
   }
   return absent.ids.length > 0 ? missingParents(fresh, absent) : undefined
@@ -216,10 +215,7 @@ function missingParents<C extends Content>(
   fresh: readonly Span<C>[],
   absent: CausalContext,
 ): CausalContext | undefined {
-  const offered = dotsOfPieces(
-    fresh.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })),
-  )
-  const skipped = subtractContexts(offered, subtractContexts(offered, absent))
+  const skipped = seenDots(fresh, absent)
   return fresh.some(span => unseenParts(span, skipped).some(part => hasParentIn(part, skipped))) ? skipped : undefined
 }
 
@@ -327,12 +323,10 @@ function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
   return floor.ids.length > 0 && !touchesOnlyNamed(seen)
 }
 
-/** The dots of a span that a context holds. */
-function seenPart<C>(span: Span<C>, seen: CausalContext): CausalContext {
-  const { id, start } = span.run
-  const first = start + span.offset
-  const runs = within(seen, id, first, first + span.length - 1)
-  return runs.length === 0 ? emptyContext() : { ids: [id], values: [runs] }
+/** The dots of spans that a context holds. */
+function seenDots<C>(spans: readonly Span<C>[], seen: CausalContext): CausalContext {
+  const all = dotsOfSpans(spans)
+  return subtractContexts(all, subtractContexts(all, seen))
 }
 
 /**

@@ -5,6 +5,7 @@
  * O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run lengths are kept in the span tree,
  * not here.
  */
+import { countLeading } from '../../core/collections/search'
 import type { Run } from './run'
 
 /** Runs by ascending start. */
@@ -39,18 +40,10 @@ export function findRun({ full, tail, length }: RunIndex, counter: number): Run 
 
 /** The start of the first run behind a counter, or Infinity. O(log n). */
 export function nextStart({ full, tail, length }: RunIndex, counter: number): number {
-  if (length > 0 && (tail[0] as Run).start <= counter) {
-    const at = place(tail, length, counter)
-    return at < length ? (tail[at] as Run).start : Infinity
-  }
-  for (let i = full.length - 1; i >= 0; i--) {
-    const chunk = full[i] as readonly Run[]
-    if ((chunk[0] as Run).start > counter) continue
-    const at = place(chunk, chunk.length, counter)
-    if (at < chunk.length) return (chunk[at] as Run).start
-    return (full[i + 1]?.[0] ?? tail[0])?.start ?? Infinity
-  }
-  return (full[0]?.[0] ?? tail[0])?.start ?? Infinity
+  const chunk = full[countLeading(full, runs => (runs.at(-1) as Run).start <= counter)]
+  if (chunk !== undefined) return (chunk[place(chunk, chunk.length, counter)] as Run).start
+  const at = length === 0 ? 0 : place(tail, length, counter)
+  return at < length ? (tail[at] as Run).start : Infinity
 }
 
 /** How many of the first `length` runs start at `counter` or before it. */

@@ -37,7 +37,6 @@ import {
   partOfRevival,
   type Revival,
   type Revivals,
-  revivalAt,
   revocationIn,
   unsharedRevivals,
 } from './revival'
@@ -130,8 +129,7 @@ export function sequenceSince<C extends Content>(
           partOfPiece(piece, Math.max(0, from - piece.counter), Math.min(piece.length, to - piece.counter + 1)),
         )
     })
-  const patches =
-    children?.finish().filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch)) ?? []
+  const patches = children?.finish() ?? []
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
   const lost = joinContexts(contextOfDots(bare), unknownLost)
   // What waits for its parent at the reader is not in its tree.

@@ -20,7 +20,7 @@ import { countLeading, spliced } from '../../core/collections/search'
 import { itemsOf, type Sorted } from '../../core/collections/sorted'
 import { type Editor, markDeleted, replacePart, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
-import type { Content } from './span'
+import type { Content, Span } from './span'
 import { isEmptyTree, seekElement, spanAt } from './span-tree'
 import { makePending, type Patch, type Piece } from './state'
 
@@ -110,6 +110,10 @@ export function dotsOfPieces(pieces: Sorted<Elements>): CausalContext {
   let dots: CollectedDots
   for (const { id, counter, length } of itemsOf(pieces)) dots = collectDot(dots, id, counter, counter + length - 1)
   return contextOfDots(dots)
+}
+
+export function dotsOfSpans(spans: readonly Span<unknown>[]): CausalContext {
+  return dotsOfPieces(spans.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })))
 }
 
 /** The runs of dots of one writer in a context, within a range. */

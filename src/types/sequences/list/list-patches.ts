@@ -15,6 +15,7 @@ import { type ElementRules, mayLose, type PatchCollector } from '../content'
 import { type Editor, edit, finish, flush, isFound, runsOf } from '../editor'
 import { isPlaced } from '../integrate'
 import { indexPendingDeletes, withPending } from '../pending'
+import { revivalAt } from '../revival'
 import { revive } from '../revive'
 import { findRun } from '../run-index'
 import { type Content, makeSpan, type Span } from '../span'
@@ -217,6 +218,15 @@ export function placePatches<C extends Content>(
   for (const patch of waiting) this.patchPlaced(editor, patch, emptyContext(), emptyContext())
 }
 
+/** Adds what the elements of a span hold to `patches`, since they lose their place. */
+export function keepAsPatches<C extends Content>(this: ElementRules<C>, span: Span<C>, patches: Patch[]): void {
+  const { run, offset, isLive, content } = span
+  if (isLive)
+    (content as readonly unknown[]).forEach((delta, i) => {
+      if (delta !== this.nothing) patches.push({ id: run.id, counter: run.start + offset + i, delta })
+    })
+}
+
 /** The state with what its elements hold changed; the same reference when nothing is. O(n). */
 export function mapElements<C extends Content>(state: SequenceState<C>, change: (content: C) => C): SequenceState<C> {
   const changed: Span<C>[] = []
@@ -272,7 +282,11 @@ export function patchesSince<C extends Content>(
     }
   }
 
-  const finish = () => patches.concat(pendingPatches(newer, older, gap, this, told)).sort(compareDots)
+  const finish = () =>
+    patches
+      .concat(pendingPatches(newer, older, gap, this, told))
+      .filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch))
+      .sort(compareDots)
   return { placed, unplaced, finish }
 }
 
