@@ -5,7 +5,13 @@ import { expectEqual, type Job, type Measured, type Plan, scaled, steps, timed }
 
 const n = 10_000
 /** The steps of libraries that are fast enough for more than 100. */
-const stepCounts: Readonly<Record<string, number>> = { 'meldkit-text': n, immutable: n, mutative: n, immer: 1_000 }
+const stepCounts: Readonly<Record<string, number>> = {
+  'meldkit-text': n,
+  immutable: n,
+  mutative: n,
+  'immer-map': n,
+  immer: 1_000,
+}
 
 export const listSnapshots: Job = {
   name: 'list-snapshots',
@@ -16,7 +22,7 @@ export const listSnapshots: Job = {
   shape: 'list',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [atMost('us', 8, '≤8 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],
-  run: ({ list }, plan) => list && stepping(list, list.set, plan, stepCounts[plan.peer] ?? 100),
+  run: ({ list }, plan) => list && stepping(list, list.set, plan),
 }
 
 export const listDrafts: Job = {
@@ -27,11 +33,11 @@ export const listDrafts: Job = {
   shape: 'list',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [],
-  run: ({ list }, plan) => list?.draft && stepping(list, list.draft, plan, 500),
+  run: ({ list }, plan) => list?.draft && stepping(list, list.draft, plan),
 }
 
-function stepping(list: ListShape<unknown>, write: typeof list.set, plan: Plan, most: number): Measured {
-  const { steps: count, note } = steps(plan, n, most)
+function stepping(list: ListShape<unknown>, write: typeof list.set, plan: Plan): Measured {
+  const { steps: count, note } = steps(plan, n, stepCounts[plan.peer] ?? 100)
   const size = scaled(plan, n)
   let doc = list.filled(size)
   let next = size

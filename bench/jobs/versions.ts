@@ -48,7 +48,7 @@ export const immer: Job = {
   run({ map }, plan) {
     const { draft } = map ?? {}
     if (map === undefined || draft === undefined) return
-    const { steps: count, note } = steps(plan, n, 500)
+    const { steps: count, note } = steps(plan, n, persistent.includes(plan.peer) ? n : 500)
     const size = scaled(plan, n)
     let doc = filled(map, size)
     let next = size

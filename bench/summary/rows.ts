@@ -93,7 +93,7 @@ export const groups: readonly Group[] = [
   {
     title: 'Maps and lists',
     about:
-      'A draft step assigns one number and produces an immutable version. Meldkit also computes the delta. Immer freezes its results by default, and is faster without that.',
+      'A draft step assigns one number and produces an immutable version. Meldkit also computes the delta. Immer freezes its results by default, and is faster without that. A sample has 10,000 steps, or 500 to 1,000 where a step takes about a millisecond.',
     rows: [
       row('map-fill', 'Write 100,000 entries at once', mapFill, ms, [1.1, 0.6]),
       row('map-encode', 'Encode that map', mapEncode, ['encode', 'ms'], [1.9, 1]),
