@@ -107,12 +107,12 @@ export function textEditor(state: State, owner: object | null): Editor<string> {
 function folding({ writer, cursor, typed, deleted }: Tail, base: State, owner: object | null): Editor<string> {
   const editor = edit(base, owner)
   const { path } = editor
-  if (typed !== '') {
-    seekIndex(path, cursor - typed.length - 1)
+  if (typed === '' && deleted === undefined) return editor
+  seekIndex(path, deleted === undefined ? cursor - typed.length - 1 : cursor)
+  if (deleted === undefined) {
     const { run, offset, length } = spanAt(path)
     putSpan(path, makeSpan(run, offset + length, typed.length, true, typed), length)
-  } else if (deleted !== undefined) {
-    seekIndex(path, cursor)
+  } else {
     markDeleted(path, path.within, deleted.length, true)
     openWriterLog(editor, writer)
     editor.deletes = addDeletion(editor.deletes, deleted)
