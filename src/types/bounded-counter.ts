@@ -218,7 +218,7 @@ function receivedBy(state: BoundedCounterState, id: ReplicaId): ReplicaMap<numbe
 }
 
 /** The rights that the writer may spend. */
-export function rightsHeld(scope: Scope<BoundedCounterState>): number {
+function rightsHeld(scope: Scope<BoundedCounterState>): number {
   const { writer } = scope
   const state = scope.peek()
   return receivedBy(state, writer).values.reduce(

@@ -7,7 +7,7 @@ import type { Dot } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { everyDifferentReplica, everyReplica, getOf, mapReplicas } from '../core/clock/replica-map'
 import { isPlainObject } from '../core/codec/value'
-import { type BoundedCounter, type BoundedCounterState, rightsHeld } from './bounded-counter'
+import type { BoundedCounter, BoundedCounterState } from './bounded-counter'
 import type { Restored, Scope } from './contract'
 import {
   addCount,
@@ -65,9 +65,10 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
     inverse(scope, before, after) {
       const by = shown(after) - shown(before)
       const { increment, decrement } = type.edit(scope)
+      if (by <= 0) return increment(-by)
       // Rights that were spent or given away since then stay where they went.
-      if (by > 0) decrement(Math.min(by, rightsHeld(scope)))
-      else increment(-by)
+      const spent = decrement(by)
+      if (spent.kind === 'short') decrement(spent.rights)
     },
   }
 }
