@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { build } from 'esbuild'
 import { chromium as engine, type Page } from 'playwright'
@@ -26,7 +26,9 @@ async function install(): Promise<string> {
   mkdirSync(installed, { recursive: true })
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   for (const file of files) cpSync(join(root, 'examples/starter', file), join(folder, file))
-  cpSync(join(root, 'package.json'), join(installed, 'package.json'))
+  // This one build serves Node too.
+  const manifest = readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/node/', './dist/')
+  writeFileSync(join(installed, 'package.json'), manifest)
   const used = Object.entries(entries).filter(([name]) => files.some(file => read(file).includes(`from '${name}'`)))
   const entryPoints = Object.fromEntries(used.map(([name, source]) => [distName(name), join(root, source)]))
   await build({
