@@ -23,7 +23,7 @@ import { dropElements } from './drop'
 import { edit, finish, runsOf } from './editor'
 import { raiseFloor } from './join'
 import { eachRange, piecesOf } from './pending'
-import { eachStanding, reviveAboveFloor } from './revive'
+import { reviveAboveFloor, stillDeleted } from './revive'
 import type { Run } from './run'
 import { findRun } from './run-index'
 import type { Content } from './span'
@@ -38,26 +38,19 @@ export function compactSequence<C extends Content>(
   needed: readonly Dot[] = [],
 ): SequenceState<C> {
   const floor: VersionVector = mapReplicas(state.writerLogs, (writerLog, by) => {
-    const last = [...deletionsWithin(writerLog.deletes, 1, prefixOf(horizon, by))].at(-1)
+    const last = deletionsWithin(writerLog.deletes, 1, prefixOf(horizon, by)).at(-1)
     return last && last.counter + last.dots - 1
   })
   if (floor.ids.length === 0) return state
   const editor = edit(state, null)
-  const dots = horizon.isOpen === true ? emptyContext() : droppable(state, deletedForAll(state, floor), needed)
+  const dots =
+    horizon.isOpen === true
+      ? emptyContext()
+      : droppable(state, stillDeleted(state, deletedUpTo(state, floor), floor), needed)
   raiseFloor(editor, floor)
   // They have been seen here.
   if (countReplicas(dots) > 0) dropElements(editor, dots, dots, emptyContext())
   return reviveAboveFloor(state, finish(editor))
-}
-
-/** The elements with a deletion up to a floor that is not revoked. */
-function deletedForAll<C extends Content>(state: SequenceState<C>, floor: VersionVector): CausalContext {
-  let deleted: CollectedDots
-  const add = (_: Dot, id: Dot['id'], from: number, to: number): void => {
-    deleted = collectDot(deleted, id, from, to)
-  }
-  eachStanding(state, deletedUpTo(state, floor), add, floor)
-  return contextOfDots(deleted)
 }
 
 /** The elements that the deletions up to a floor have deleted. */

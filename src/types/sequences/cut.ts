@@ -143,7 +143,7 @@ function take<C extends Content>(
   eachPart(editor, id, from, to, placed, (first, last) => {
     isEnd = last === to && nextStart(runs, first) === Number.POSITIVE_INFINITY
   })
-  const deletions = [...deletionsWithin(deletes, from, to)]
+  const deletions = deletionsWithin(deletes, from, to)
   if (deletions.length > 0) {
     taken.ids.push(id)
     taken.values.push({ runs: noWriterLog().runs, deletes: deleteLogOf(deletions) })

@@ -5,6 +5,7 @@
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
  * replaced when it grows; earlier entries stand in a tree that versions share.
  */
+import type { Runs } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import {
   firstOf,
@@ -225,4 +226,12 @@ export function append(entries: Deletion[], deletion: Deletion): void {
 /** The log without the deletions of dots up to `floor`; the same reference when it has none. */
 export function withoutDeletions(log: DeleteLog, floor: number): DeleteLog {
   return log.last === null || firstDot(log) > floor ? log : logOf(deletionsWithin(log, floor + 1, Infinity))
+}
+
+/** The part of a log whose dots are in some runs. */
+export function deleteLogWithin(log: DeleteLog, runs: Runs): DeleteLog {
+  const found: Deletion[] = []
+  for (let i = 0; i < runs.length; i += 2)
+    for (const deletion of deletionsWithin(log, runs[i] as number, runs[i + 1] as number)) found.push(deletion)
+  return deleteLogOf(found)
 }

@@ -3,28 +3,19 @@
  */
 
 import { InvariantError } from '../../core/base/error'
-import {
-  type CausalContext,
-  type CollectedDots,
-  collectDot,
-  contextOfDots,
-  emptyContext,
-  prefixOf,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '../../core/clock/causal-context'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../../core/clock/replica-map'
-import { type Deletion, deleteLogOf, deletionsWithin, lastDot } from './delete-log'
-import { dropElements } from './drop'
+import { deleteLogWithin, lastDot } from './delete-log'
+import { dropElements, unseenPieces } from './drop'
 import { edit, finish } from './editor'
-import { partOfPiece } from './integrate'
 import { raiseFloor } from './join'
 import { eachRange, piecesOf } from './pending'
 import { awaitedBy, holderOf, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { appendSpan, type Content, makeSpan, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makePending, makeState, noWriterLog, type Piece, type SequenceState } from './state'
-import { dotsOfSpans, within } from './tombstones'
+import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceState } from './state'
+import { dotsOfPieces, dotsOfSpans, within } from './tombstones'
 
 /**
  * The state of who has seen just these dots. O(n).
@@ -44,14 +35,11 @@ export function sequenceAt<C extends Content>(
         `This version has no history below dot ${counter}@${id}. Use a later version vector, or keep the old version.`,
       )
   })
-  let deleted: CollectedDots
-  const writerLogs = mapReplicas(state.writerLogs, (writerLog, by) => {
-    const left: Deletion[] = []
-    eachRange(getOf(seen, by) ?? [], (from, to) => left.push(...deletionsWithin(writerLog.deletes, from, to)))
-    for (const { id, from, length } of left) deleted = collectDot(deleted, id, from, from + length - 1)
-    return { runs: writerLog.runs, deletes: left.length === 0 ? noWriterLog().deletes : deleteLogOf(left) }
-  })
-  const dead = contextOfDots(deleted)
+  const writerLogs = mapReplicas(state.writerLogs, ({ runs, deletes }, by) => ({
+    runs,
+    deletes: deleteLogWithin(deletes, getOf(seen, by) ?? []),
+  }))
+  const dead = goneOf({ pending: noPending<C>(), writerLogs })
   const spans: Span<C>[] = []
   const add = (span: Span<C>): void => appendSpan(spans, span)
   eachSpan(state.root, span => {
@@ -72,14 +60,8 @@ export function sequenceAt<C extends Content>(
     revive(first + length - 1)
   })
   // A piece may hold several changes.
-  const pieces = piecesOf(state.pending).flatMap(piece => {
-    const { id, counter, length } = piece
-    const parts: Piece<C>[] = []
-    eachRange(within(seen, id, counter, counter + length - 1), (from, to) => {
-      parts.push(partOfPiece(piece, from - counter, to - counter + 1))
-    })
-    return parts
-  })
+  const later = subtractContexts(dotsOfPieces(state.pending.pieces), seen)
+  const pieces = piecesOf(state.pending).flatMap(piece => unseenPieces(piece, later))
   const placed = dotsOfSpans(spans)
   const gone = subtractContexts(dead, placed)
   const nothing = emptyContext()

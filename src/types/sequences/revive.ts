@@ -37,7 +37,7 @@ import {
 import { type Content, partOf, type Span, spanLengthMax } from './span'
 import { spanAt } from './span-tree'
 import { emptyState, type SequenceState, settledState } from './state'
-import { dotsOfPieces, eachPart, within } from './tombstones'
+import { collectSpan, dotsOfPieces, eachPart, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
 /** Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they delete. */
@@ -59,6 +59,20 @@ export function eachStanding<C extends Content>(
       }),
     )
   })
+}
+
+/** Those of some elements that have a logged deletion, up to `limit` if given, that is not revoked. */
+export function stillDeleted<C extends Content>(
+  state: SequenceState<C>,
+  elements: CausalContext,
+  limit?: VersionVector,
+): CausalContext {
+  let deleted: CollectedDots
+  const add = (_: Dot, id: Dot['id'], from: number, to: number): void => {
+    deleted = collectDot(deleted, id, from, to)
+  }
+  eachStanding(state, elements, add, limit)
+  return contextOfDots(deleted)
 }
 
 /** Gives a state these revivals, and decides the touched elements again. Tombstones without content count as lost. */
@@ -93,11 +107,7 @@ export function decide<C extends Content>(
       open = collectDot(open, revival.id, from, to)
   })
   const candidates = contextOfDots(open)
-  let deleted: CollectedDots
-  eachStanding(state, candidates, (_, id, from, to) => {
-    deleted = collectDot(deleted, id, from, to)
-  })
-  const shown = subtractContexts(candidates, contextOfDots(deleted))
+  const shown = subtractContexts(candidates, stillDeleted(state, candidates))
   const editor = edit(state, {})
   eachRevival(revivals, shown, (revival, from, to) => put(editor, revival, from, to, true))
   eachRevival(revivals, subtractContexts(touched, shown), (revival, from, to) => put(editor, revival, from, to, false))
@@ -140,8 +150,8 @@ export function withRevivals<C extends Content>(state: SequenceState<C>, revival
 /** The elements that differ between two trees. */
 export function differingElements<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): CausalContext {
   let found: CollectedDots
-  const add = ({ run, offset }: Span<C>, from: number, to: number): void => {
-    found = collectDot(found, run.id, run.start + offset + from, run.start + offset + to - 1)
+  const add = (span: Span<C>, from: number, to: number): void => {
+    found = collectSpan(found, span, from, to)
   }
   walkPair(a, b, adopter(a.writerLogs), {
     onlyA: add,

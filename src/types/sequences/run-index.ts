@@ -84,12 +84,11 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
   const runs = inserted(full[at] as readonly Run[], run)
   const half = runs.length >> 1
   const parts = runs.length <= 2 * chunkSize ? [runs] : [runs.slice(0, half), runs.slice(half)]
-  return { full: [...full.slice(0, at), ...parts, ...full.slice(at + 1)], tail, length }
+  return { full: full.toSpliced(at, 1, ...parts), tail, length }
 }
 
 function inserted(runs: readonly Run[], run: Run): Run[] {
-  const at = place(runs, runs.length, run.start)
-  return [...runs.slice(0, at), run, ...runs.slice(at)]
+  return runs.toSpliced(place(runs, runs.length, run.start), 0, run)
 }
 
 /** The index of runs that ascend. */

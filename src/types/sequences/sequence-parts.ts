@@ -1,13 +1,7 @@
 /**
  * All of a sequence's descriptor but its identity, view and mutators, for any kind of content.
  */
-import {
-  type CollectedDots,
-  collectDot,
-  contextOfDots,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import { type CollectedDots, contextOfDots, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
 import type { Crdt } from '../contract'
 import { compactSequence } from './compact'
@@ -20,7 +14,7 @@ import { sequenceSince } from './since'
 import type { Content } from './span'
 import { eachSpan, emptyTree } from './span-tree'
 import { emptyState, goneOf, makePending, makeState, type SequenceState } from './state'
-import { dotsOfPieces } from './tombstones'
+import { collectSpan, dotsOfPieces } from './tombstones'
 import { writeSequence } from './write'
 
 /** The parts that all sequences share. */
@@ -53,9 +47,8 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
  */
 function clearSequence<C extends Content>(state: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
   let live: CollectedDots
-  eachSpan(state.root, ({ run, offset, length, isLive }) => {
-    const first = run.start + offset
-    if (isLive) live = collectDot(live, run.id, first, first + length - 1)
+  eachSpan(state.root, span => {
+    if (span.isLive) live = collectSpan(live, span, 0, span.length)
   })
   const shown = subtractContexts(joinContexts(contextOfDots(live), dotsOfPieces(state.pending.pieces)), goneOf(state))
   const patches = rules?.clearPatches(state.pending.patches, shown) ?? []

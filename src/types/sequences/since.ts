@@ -8,7 +8,6 @@ import {
   addRange,
   type CausalContext,
   type CollectedDots,
-  collectDot,
   contextLeq,
   contextOfDots,
   eachDotRange,
@@ -17,7 +16,6 @@ import {
   joinContexts,
   rangeContext,
   subtractContexts,
-  subtractRuns,
 } from '../../core/clock/causal-context'
 import { compareDots } from '../../core/clock/dot'
 import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
@@ -26,7 +24,8 @@ import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import type { Gap } from '../contract'
 import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
-import { type Deletion, deleteLogOf, deletionsWithin } from './delete-log'
+import { deleteLogWithin } from './delete-log'
+import { unseenParts } from './drop'
 import { edit } from './editor'
 import { partOfPiece, pieceOf } from './integrate'
 import { settled } from './join'
@@ -51,7 +50,7 @@ import {
   type SequenceState,
   type WriterLog,
 } from './state'
-import { dotsOfPieces, eachPart, within } from './tombstones'
+import { collectSpan, dotsOfPieces, eachPart, unplacedIn, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
 /** The part of `newer` that a reader who holds `older` lacks. O(d log n) for what they share. */
@@ -77,8 +76,7 @@ export function sequenceSince<C extends Content>(
   let bare: CollectedDots
   let absent: CollectedDots
   const lose = (span: Span<C>, from: number, to: number): void => {
-    const first = span.run.start + span.offset
-    bare = collectDot(bare, span.run.id, first + from, first + to - 1)
+    bare = collectSpan(bare, span, from, to)
   }
   /** Tells the claimed elements of a part of the newer version. */
   const tell = (span: Span<C>, from: number, to: number): void => {
@@ -101,21 +99,14 @@ export function sequenceSince<C extends Content>(
         children?.placed(span, from, null, 0, to - from)
       },
       onlyB(span, from, to) {
-        const first = span.run.start + span.offset
-        const runs = within(gap.seenByNewer, span.run.id, first + from, first + to - 1)
-        eachRange(runs, (low, high) => {
-          absent = collectDot(absent, span.run.id, low, high)
-        })
+        absent = collectSpan(absent, span, from, to)
         children?.unplaced(span, from, to)
       },
       both(a, from, b, bFrom, length) {
         if (resend) tell(a, from, from + length)
         if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
           // A raised floor empties elements by itself, but only those whose deletion the reader has.
-          const first = a.run.start + a.offset
-          const [low, high] = [first + from, first + from + length - 1]
-          const left = subtractRuns([low, high], within(emptied, a.run.id, low, high))
-          eachRange(left, (start, end) => lose(a, start - first, end - first + 1))
+          for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
         }
         if (b.isLive) children?.placed(a, from, b, bFrom, length)
       },
@@ -132,24 +123,13 @@ export function sequenceSince<C extends Content>(
   const patches = children?.finish() ?? []
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
   const lost = joinContexts(contextOfDots(bare), unknownLost)
+  let dropped = contextOfDots(absent)
   // What waits for its parent at the reader is not in its tree.
   if (newer.floor.ids.length > 0) {
-    const editor = edit(newer, null)
-    for (const { id, counter, length } of unsharedItems(newer.pending.pieces, older.pending.pieces))
-      eachRange(within(gap.seenByNewer, id, counter, counter + length - 1), (low, high) =>
-        eachPart(
-          editor,
-          id,
-          low,
-          high,
-          () => undefined,
-          (from, to) => {
-            absent = collectDot(absent, id, from, to)
-          },
-        ),
-      )
+    const waiting = dotsOfPieces(unsharedItems(newer.pending.pieces, older.pending.pieces))
+    dropped = joinContexts(dropped, unplacedIn(newer, waiting))
   }
-  let dropped = contextOfDots(absent)
+  dropped = subtractContexts(dropped, subtractContexts(dropped, gap.seenByNewer))
   // What is pending there has no place, and is not dropped.
   if (dropped.ids.length > 0) dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
   const unknownDropped = unknownTo(older, subtractContexts(newer.pending.dropped, older.pending.dropped), gap, false)
@@ -204,7 +184,6 @@ function unknownTo<C extends Content>(
 ): CausalContext {
   if (countReplicas(removed) === 0) return removed
   const editor = edit(older, null)
-  const { path } = editor
   const seen = subtractContexts(seenByOlder, dotsOfPieces(older.pending.pieces))
   let left = emptyContext()
   eachDotRange(removed, (id, low, high) =>
@@ -213,10 +192,9 @@ function unknownTo<C extends Content>(
       id,
       low,
       high,
-      length => {
-        const { run, offset, isLive, content } = spanAt(path)
-        const from = run.start + offset + path.within
-        if (!isBare || isLive || content !== null) left = addRange(left, id, from, from + length - 1)
+      (length, counter) => {
+        const { isLive, content } = spanAt(editor.path)
+        if (!isBare || isLive || content !== null) left = addRange(left, id, counter, counter + length - 1)
       },
       (from, to) => {
         left = joinContexts(left, subtractContexts(rangeContext(id, from, to), seen))
@@ -229,11 +207,7 @@ function unknownTo<C extends Content>(
 /** The deletions of a state whose dots are in a context. */
 function deletionsIn<C extends Content>(state: SequenceState<C>, dots: CausalContext): ReplicaMap<WriterLog> {
   return mapReplicas(dots, (runs, by) => {
-    const { deletes } = getOf(state.writerLogs, by) ?? noWriterLog()
-    const found: Deletion[] = []
-    eachRange(runs, (low, high) => {
-      for (const deletion of deletionsWithin(deletes, low, high)) found.push(deletion)
-    })
-    return found.length === 0 ? undefined : { runs: noWriterLog().runs, deletes: deleteLogOf(found) }
+    const deletes = deleteLogWithin((getOf(state.writerLogs, by) ?? noWriterLog()).deletes, runs)
+    return deletes.last === null ? undefined : { runs: noWriterLog().runs, deletes }
   })
 }

@@ -18,11 +18,11 @@ import type { ReplicaId } from '../../core/clock/replica-id'
 import { getOf } from '../../core/clock/replica-map'
 import { countLeading, spliced } from '../../core/collections/search'
 import { itemsOf, type Sorted } from '../../core/collections/sorted'
-import { type Editor, markDeleted, replacePart, runsOf } from './editor'
+import { type Editor, edit, markDeleted, replacePart, runsOf } from './editor'
 import { findRun, nextStart } from './run-index'
 import type { Content, Span } from './span'
 import { isEmptyTree, seekElement, spanAt } from './span-tree'
-import { makePending, type Patch, type Piece } from './state'
+import { makePending, type Patch, type Piece, type SequenceState } from './state'
 
 /** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
 export function markRangeDeleted<C extends Content>(
@@ -113,7 +113,38 @@ export function dotsOfPieces(pieces: Sorted<Elements>): CausalContext {
 }
 
 export function dotsOfSpans(spans: readonly Span<unknown>[]): CausalContext {
-  return dotsOfPieces(spans.map(({ run, offset, length }) => ({ id: run.id, counter: run.start + offset, length })))
+  let dots: CollectedDots
+  for (const span of spans) dots = collectSpan(dots, span, 0, span.length)
+  return contextOfDots(dots)
+}
+
+/** Collects the dots of a span's elements from the index `from` up to `to`. */
+export function collectSpan(
+  dots: CollectedDots,
+  { run, offset }: Span<unknown>,
+  from: number,
+  to: number,
+): CollectedDots {
+  return collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
+}
+
+/** Those of some elements that have no place in the tree of a state. */
+export function unplacedIn<C extends Content>(state: SequenceState<C>, elements: CausalContext): CausalContext {
+  const editor = edit(state, null)
+  let dots: CollectedDots
+  eachDotRange(elements, (id, low, high) =>
+    eachPart(
+      editor,
+      id,
+      low,
+      high,
+      () => undefined,
+      (from, to) => {
+        dots = collectDot(dots, id, from, to)
+      },
+    ),
+  )
+  return contextOfDots(dots)
 }
 
 /** The runs of dots of one writer in a context, within a range. */

@@ -2,13 +2,7 @@
  * Brings back, as copies under fresh dots, elements whose tombstones are not there: a compaction has dropped them, or the whole
  * sequence is being copied to another place.
  */
-import {
-  type CausalContext,
-  type CollectedDots,
-  collectDot,
-  contextOfDots,
-  eachDotRange,
-} from '../../core/clock/causal-context'
+import type { CausalContext } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
 import type { Restored, Scope } from '../contract'
 import { edit, finish, insertAtStart, insertBehind, isFound } from './editor'
@@ -16,7 +10,7 @@ import { eachRange } from './pending'
 import { type Content, partOf, type Span } from './span'
 import { eachSpan, spanAt } from './span-tree'
 import { insertDelta, type SequenceState } from './state'
-import { eachPart, within } from './tombstones'
+import { unplacedIn, within } from './tombstones'
 
 /** What undo needs of elements that hold replicated data. `dot` is an element of the change, `now` its present name. */
 export interface ChildUndo<C> {
@@ -50,22 +44,8 @@ export function copyAbsent<C extends Content>(
   children: ChildUndo<C> | undefined,
 ): Copy[] {
   const copies: Copy[] = []
-  let missing: CollectedDots
-  const editor = edit(scope.peek(), null)
-  eachDotRange(elements, (id, low, high) =>
-    eachPart(
-      editor,
-      id,
-      low,
-      high,
-      () => undefined,
-      (from, to) => {
-        missing = collectDot(missing, id, from, to)
-      },
-    ),
-  )
-  if (missing === undefined) return copies
-  const absent = contextOfDots(missing)
+  const absent = unplacedIn(scope.peek(), elements)
+  if (absent.ids.length === 0) return copies
   let passed: Span<C>[] = []
   let left: Dot | undefined
   eachSpan(before.root, span => {

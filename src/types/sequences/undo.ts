@@ -23,9 +23,9 @@ import { eachStretchOf, lastOf, revocationIn, unsharedRevivals } from './revival
 import { eachStanding } from './revive'
 import { revoke } from './revoke'
 import { runLengthMax } from './run'
-import type { Content, Span } from './span'
+import type { Content } from './span'
 import { deleteDelta, noWriterLog, type SequenceState } from './state'
-import { dotsOfPieces, eachPart } from './tombstones'
+import { collectSpan, dotsOfPieces, eachPart } from './tombstones'
 import { type ChildUndo, type Copy, copyAbsent, presentName } from './undo-copies'
 import { adopter, walkPair } from './walk'
 
@@ -39,15 +39,13 @@ export function restoreSequence<C extends Content>(
 ): Copy[] {
   let shown: CollectedDots
   let hidden: CollectedDots
-  const add = (dots: CollectedDots, { run, offset }: Span<C>, from: number, to: number): CollectedDots =>
-    collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
   walkPair(after, before, adopter(after.writerLogs), {
     onlyA(span, from, to) {
-      if (span.isLive) shown = add(shown, span, from, to)
+      if (span.isLive) shown = collectSpan(shown, span, from, to)
     },
     onlyB: () => undefined,
     both(a, from, b, bFrom, length) {
-      if (b.isLive && !a.isLive) hidden = add(hidden, a, from, from + length)
+      if (b.isLive && !a.isLive) hidden = collectSpan(hidden, a, from, from + length)
       for (let i = 0; children !== undefined && a.isLive && b.isLive && i < length; i++) {
         const dot = { id: a.run.id, counter: a.run.start + a.offset + from + i }
         if (b.content?.[bFrom + i] !== a.content?.[from + i])
