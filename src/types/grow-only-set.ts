@@ -12,7 +12,6 @@ import {
   sortedEntries,
 } from '../core/collections/champ'
 import { champFrom } from '../core/collections/champ-build'
-import { eachDifference } from '../core/collections/champ-diff'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
@@ -83,9 +82,12 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
     compact: state => state,
     since(newer, older) {
       const more: Element[] = []
-      eachDifference(newer, older, (element, ours) => {
-        if (ours !== undefined) more.push(element)
-      })
+      const onlyA = (_: true, element: Element): true => {
+        more.push(element)
+        return true
+      }
+      if (older.size === 0) champEach(newer, onlyA)
+      else joinChamps(newer, older, { both: isThere, onlyA, onlyB: null })
       return setOf(more)
     },
     write(writer, state) {
