@@ -88,7 +88,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'anti-entropy as a machine',
     mayImport: [
       ...toContract,
-      ...['carried', 'layout', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
+      ...['carried', 'carried-field', 'layout', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
       'replica',
     ],
   },

@@ -16,6 +16,7 @@ import { type Delta, makeDelta, replica } from '../replica/replica'
 import type { Seed } from '../replica/seeding'
 import type { AnyCrdt, Template } from '../types/contract'
 import { dotEntry, emptyDotFun } from '../types/dot-fun'
+import { namedRecords } from '../types/named-fields'
 
 /** A seed with its writer and its field. */
 export interface PlacedSeed extends Seed {
@@ -53,7 +54,7 @@ export function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedS
 export function hashOf(type: AnyCrdt, state: unknown, salt: unknown = null): number {
   const writer = hashWriter(0)
   writer.value(salt)
-  writer.fieldIndex = new Map()
+  writer.writeRecord = namedRecords()
   type.write(writer, state)
   return writer.hash()
 }

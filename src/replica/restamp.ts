@@ -7,6 +7,7 @@ import { isPlainObject } from '../core/codec/value'
 import { type CarriedField, isCarriedField, withCarried } from '../types/carried'
 import type { AnyCrdt } from '../types/contract'
 import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'
+import { namedRecords } from '../types/named-fields'
 import { movesType } from '../types/sequences/tree/tree-moves'
 import { without } from '../types/settle/dot-stores'
 import { isDotStore, mapParts } from '../types/settle/structure'
@@ -39,7 +40,7 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
   const write = (tape: Writer, state: unknown): void => {
     const writer: Writer = {
       ...tape,
-      fieldIndex: new Map(),
+      writeRecord: namedRecords(),
       stamp: old => tape.stamp(lower(old)),
       uint: n => tape.uint(inValue(n)),
       after: (last, n) => tape.after(last, inValue(n)),

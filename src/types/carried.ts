@@ -5,13 +5,9 @@
  * outline, none of them bottom. docs/internals/schema.md explains why replicas converge.
  */
 
-import { InvariantError, show } from '../core/base/error'
 import { heapPart } from '../core/base/heap-size'
-import { memoByIdentity } from '../core/base/memo'
-import { withPrototype } from '../core/base/prototype'
-import type { CausalContext } from '../core/clock/causal-context'
-import type { Reader } from '../core/codec/format'
-import { type AnyCrdt, keepsShared } from './contract'
+import type { Reader, RecordWriter, Writer } from '../core/codec/format'
+import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'
 import type { ProductParts, ProductState } from './product'
 
@@ -30,6 +26,8 @@ export interface FieldState extends FieldKey {
 export interface CarriedField extends FieldState {
   /** Extends the operations of a product to carried fields. Each field brings this code, so a page loads it only with the first one. */
   extendParts(parts: ProductParts): ProductParts
+  /** Writes a record that carries fields. */
+  readonly writeRecord: RecordWriter
   /** Returns the same field with another state. */
   withState(state: unknown): CarriedField
 }
@@ -38,32 +36,6 @@ export interface CarriedField extends FieldState {
 type Slots = Pick<ProductParts, 'bottom'>
 
 const none: readonly never[] = []
-
-const fieldMethods: Omit<CarriedField, keyof FieldState> & ThisType<CarriedField> = {
-  extendParts: parts => extendedParts(parts),
-  withState(state) {
-    return carriedField(this, state)
-  },
-}
-
-const FieldRecord = /* @__PURE__ */ withPrototype(
-  class {
-    constructor(
-      readonly name: string,
-      readonly type: AnyCrdt,
-      readonly state: unknown,
-    ) {}
-  },
-  /* @__PURE__ */ Object.defineProperty(fieldMethods, heapPart, {
-    get(this: CarriedField): unknown {
-      return [this.name, this.state]
-    },
-  }),
-)
-
-export function carriedField({ name, type }: FieldKey, state: unknown): CarriedField {
-  return new FieldRecord(name, type, state) as CarriedField
-}
 
 /** About what a carried field takes in memory, besides its state. */
 const carriedBytes = 96
@@ -90,6 +62,14 @@ export function compareFields(a: FieldKey, b: FieldKey): number {
 /** Returns the fields that a record's state carries. */
 export function carriedIn({ bottom }: Slots, state: ProductState): readonly CarriedField[] {
   return state.length > bottom.length ? (state[bottom.length] as readonly CarriedField[]) : none
+}
+
+/** Writes a record by name, if the writer asks for that or the state carries fields. Returns false if it must be written by position. */
+export function writeIfNamed(record: AnyCrdt, writer: Writer, state: ProductState): boolean {
+  if (writer.writeRecord === undefined && state.length === record.children.length) return false
+  const write = writer.writeRecord ?? (carriedIn(record, state)[0] as CarriedField).writeRecord
+  write(record as never, writer, state)
+  return true
 }
 
 /** The bottoms of the record types that have had a state with carried fields. */
@@ -148,55 +128,3 @@ export function carryingParts(parts: ProductParts): ProductParts {
     withoutHistory: state => partsFor(state).withoutHistory?.(state) ?? state,
   }
 }
-
-/** The operations on states of which at least one carries fields. */
-const extendedParts = /* @__PURE__ */ memoByIdentity((parts: ProductParts): ProductParts => {
-  const { bottom, at, withoutHistory } = parts
-  const own = (state: ProductState): ProductState =>
-    state.length > bottom.length ? withCarried(parts, state, none) : state
-  /** Completes `declared`, the result for the declared fields. Returns `a` itself if nothing changes. */
-  function complete(
-    declared: ProductState,
-    a: ProductState,
-    b: ProductState,
-    combine: Parameters<typeof combineCarried>[2],
-  ): ProductState {
-    const before = carriedIn(parts, a)
-    const carried = combineCarried(before, carriedIn(parts, b), combine)
-    return carried === before && declared.every((part, i) => part === a[i]) ? a : withCarried(parts, declared, carried)
-  }
-  const past = ({ name, type }: FieldKey, state: unknown, seen: CausalContext, isExact: boolean): unknown => {
-    if (type.at !== undefined) return type.at(state, seen, isExact)
-    if (isExact) throw new InvariantError('history', `The unknown field ${show(name)} keeps no history.`)
-    return type.bottom
-  }
-  return {
-    ...parts,
-    join: (a, b, seenByA, seenByB, owner) =>
-      a === b && keepsShared(seenByA, seenByB)
-        ? a
-        : complete(parts.join(own(a), own(b), seenByA, seenByB, owner), a, b, ({ type }, ours, theirs) =>
-            type.join(ours, theirs, seenByA, seenByB, owner),
-          ),
-    clear: state => complete(parts.clear(own(state)), state, bottom, ({ type }, part) => type.clear(part)),
-    // A lattice cannot be cleared, so it must not keep a removed key present.
-    alive: state =>
-      parts.alive(state) ||
-      carriedIn(parts, state).some(field => field.type.kind === 'causal' && field.type.alive(field.state)),
-    // What may be dropped depends on validators and mark rules, which only a version that declares the field has.
-    compact: (state, horizon) => complete(parts.compact(own(state), horizon), state, bottom, (_, part) => part),
-    since: (newer, older, gap) =>
-      complete(parts.since(own(newer), own(older), gap), newer, older, ({ type }, a, b) => type.since(a, b, gap)),
-    ...(at && {
-      at: (state, seen, isExact) =>
-        complete(at(own(state), seen, isExact), state, bottom, (field, part) => past(field, part, seen, isExact)),
-    }),
-    withoutHistory: state =>
-      complete(
-        withoutHistory?.(own(state)) ?? own(state),
-        state,
-        bottom,
-        ({ type }, part) => type.withoutHistory?.(part) ?? part,
-      ),
-  }
-})

@@ -7,7 +7,7 @@
  */
 
 import { memoByIdentity } from '../core/base/memo'
-import type { Writer } from '../core/codec/format'
+import type { RecordWriter, Writer } from '../core/codec/format'
 import { carriedIn, compareFields, type FieldState } from './carried'
 import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'
@@ -29,9 +29,9 @@ export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdent
       writer.beginTuple()
       writer.key(namedMark, undefined)
       writer.value(outlineOf(type))
-      writer.fieldIndex = new Map()
+      writer.writeRecord = namedRecords()
       type.write(writer, state)
-      writer.fieldIndex = undefined
+      writer.writeRecord = undefined
       writer.end()
       writer.end()
       // Every reader of this form also reads bytes among values.
@@ -40,15 +40,19 @@ export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdent
   }),
 )
 
+/** Returns the `writeRecord` that makes one writer write all records by name. */
+export function namedRecords(): RecordWriter {
+  const index = new Map<string, number>()
+  return (record, writer, state) => writeByName(record, writer, state, index)
+}
+
 /**
- * Writes a record by name, if the writer asks for that or the state carries fields. Returns false if it must be written by position.
+ * Writes a record by name. `index` has the fields written so far, if all records are written by name.
  *
  * Names amid positions are fine for hashes and sizes, but cannot be read back: `needsForm` tells encoders to start over.
  */
-export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState): boolean {
-  const { fieldIndex: index } = writer
+export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState, index?: Map<string, number>): void {
   const { children } = record
-  if (index === undefined && state.length === children.length) return false
   if (index === undefined) writer.needsForm = namedForm
   const carried = carriedIn(record, state)
   const fields: FieldState[] = [...carried]
@@ -74,5 +78,4 @@ export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState
     type.write(writer, part)
     writer.end()
   })
-  return true
 }

@@ -6,11 +6,11 @@ import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { Reader } from '../core/codec/format'
 import type { CarriedField } from './carried'
-import { admitCarried, carriedIn, carryingParts, withCarried } from './carried'
+import { admitCarried, carriedIn, carryingParts, withCarried, writeIfNamed } from './carried'
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
 import { isFieldName } from './layout'
-import { namedMark, writeByName } from './named-fields'
+import { namedMark } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, shapeOf } from './shape'
 import { type ViewSource, withSource } from './view-source'
@@ -57,7 +57,7 @@ export function struct<const F extends Fields>(fields: F): Struct<F> {
     tag: 'struct',
     version: 1,
     write(writer, state) {
-      if (!writeByName(type, writer, state)) parts.write(writer, state)
+      if (!writeIfNamed(type, writer, state)) parts.write(writer, state)
     },
     read: reader => reader.readRecord?.(type as never) ?? parts.read(reader),
   }
@@ -166,7 +166,7 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
     version: 1,
     isOpen: true,
     write(writer, state) {
-      if (writeByName(type, writer, state)) return
+      if (writeIfNamed(type, writer, state)) return
       let previous: string | undefined
       let count = 0
       for (let i = 0; i < children.length; i++) if (state[i] !== bottom[i]) count++

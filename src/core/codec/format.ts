@@ -9,14 +9,17 @@ import type { ReplicaId } from '../clock/replica-id'
 import type { Scalar } from '../collections/key'
 import type { DecodeCode } from './decode-error'
 
+/** Writes the state of a record type by name. */
+export type RecordWriter = (record: never, writer: Writer, state: readonly unknown[]) => void
+
 /** The encoder that a data type writes its state to. Equal states must make the same calls, so that their output is equal. */
 export interface Writer {
   /** True if maps may be written in hash order, which is also canonical, instead of sorted by key. */
   readonly anyOrder?: boolean
   /** True if the state is a copy, whose shared parts have lost their identity (`replica/copies.ts`). @internal */
   readonly isCopy?: true
-  /** The fields written so far, while records are written by name (`types/named-fields.ts`). @internal */
-  fieldIndex?: Map<string, number> | undefined
+  /** Set while all records are written by name (`types/named-fields.ts`). @internal */
+  writeRecord?: RecordWriter | undefined
   /** Set if the output cannot be read back. Returns the descriptor to write it again with. @internal */
   needsForm?: ((type: never) => unknown) | undefined
   /** Writes a safe integer of at least 0. */

@@ -16,6 +16,7 @@ import { type BlobReader, readBlobs, withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { namedRecords } from '../../types/named-fields'
 import { type Patch, type RowLog, withSnapshot } from './row-log'
 
 /** A version of a type with rows. */
@@ -48,7 +49,7 @@ export function someRows(rows: Rows, keys: readonly Scalar[]): Rows {
 /** Returns a 53-bit hash of some rows. It includes their dots, so it also tells writes of equal values apart. */
 export function digestOfRows(type: AnyCrdt, state: AnyChamp, salt: number): number {
   const writer = hashWriter(salt)
-  writer.fieldIndex = new Map()
+  writer.writeRecord = namedRecords()
   type.write(writer, state)
   const { low, high } = writer.lanes()
   return (high >>> 11) * 0x1_0000_0000 + low

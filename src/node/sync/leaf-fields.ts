@@ -4,7 +4,8 @@
 
 import { memoByIdentity } from '../../core/base/memo'
 import type { CarriedField, FieldKey } from '../../types/carried'
-import { carriedField, carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
+import { carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
+import { carriedField } from '../../types/carried-field'
 import type { AnyCrdt } from '../../types/contract'
 import { outlineOf } from '../../types/layout'
 import type { ProductState } from '../../types/product'
