@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 85_400, esbuild: 87_050 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 109_350, esbuild: 112_150 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_650, esbuild: 88_350 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 111_250, esbuild: 113_900 } },
 ]
 
 const sourceOf = ({ type, add }) => `

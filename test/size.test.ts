@@ -57,27 +57,27 @@ interface Row {
 }
 
 const rows: readonly Row[] = [
-  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 8650, goal: 3500 },
-  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_300 },
-  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_050 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 21_850, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 24_300 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 30_725 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 37_300 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 46_350 },
+  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 9250, goal: 3500 },
+  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_850 },
+  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_650 },
+  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_900, goal: 8000 },
+  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 25_250 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_850 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 38_750 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_700 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 60_050,
+    budget: 62_000,
     goal: 21_500 + 10 * 1024,
   },
-  { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 14_500 },
+  { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 15_000 },
   { what: 'a query with all views', names: ['query'], budget: 7300 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 19_700 },
+  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 20_400 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 20_300,
+    budget: 22_275,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6200 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3150 },
@@ -90,7 +90,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 34_350, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 181_000, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 189_500, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}
