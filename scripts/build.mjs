@@ -1,6 +1,6 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
-// - The code is published as ES modules (scripts/link.mjs), for bundlers and in dist/node/ for Node. `require` gets the same modules
+// - The code is published as ES modules (scripts/link.mjs), for bundlers and for Node (*.node.js, dist/node/). `require` gets the same modules
 //   (scripts/common-js.cjs), so that a program that uses both has one copy of each class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
 
@@ -17,10 +17,10 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ensureInstall, root } from './ensure-install.mjs'
-import { distName, entries, mapEntries, moved } from './entries.mjs'
+import { distName, entries, mapEntries, moved, nodeName } from './entries.mjs'
 
 const declarations = join(root, '.generated', 'declarations')
 /** Becomes dist/ once it is complete. */
@@ -129,12 +129,16 @@ function deprecatedExports(files) {
 function writeOtherFormats() {
   const write = (file, text) => writeFileSync(join(output, file), text)
   copyFileSync(join(root, 'scripts', 'common-js.cjs'), join(output, 'shared', 'common-js.cjs'))
-  for (const name of Object.keys(entries).map(distName)) {
+  for (const entry of Object.keys(entries)) {
+    const name = distName(entry)
     const file = `./${name.split('/').at(-1)}`
-    for (const path of [name, `node/${name}`]) {
+    for (const path of [name, nodeName(entry)]) {
       const loader = `${'../'.repeat(path.split('/').length - 1) || './'}shared/common-js.cjs`
       // The inner `require` is spelled out for bundlers.
-      write(`${path}.cjs`, `module.exports = require('${loader}')(() => require('${file}.js'), '${path}.js')\n`)
+      write(
+        `${path}.cjs`,
+        `module.exports = require('${loader}')(() => require('./${basename(path)}.js'), '${path}.js')\n`,
+      )
     }
     // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES modules need their
     // own import of them.
@@ -143,7 +147,7 @@ function writeOtherFormats() {
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
   }
   // Tells frameworks that hooks run in browsers; bundling drops such a line.
-  for (const file of ['react.js', 'react.cjs', 'node/react.js', 'node/react.cjs'])
+  for (const file of ['react.js', 'react.cjs', 'react.node.js', 'react.node.cjs'])
     write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)
 }
 

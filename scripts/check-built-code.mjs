@@ -7,10 +7,10 @@ import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
 
-/** Throws unless a store that declares none of the built-in types merges and forwards them all. `dist` has the entry points. */
-export async function checkBuiltTypes(dist) {
-  const m = await import(pathToFileURL(join(dist, 'index.js')))
-  const { open } = await import(pathToFileURL(join(dist, 'store.js')))
+/** Throws unless a store that declares none of the built-in types merges and forwards them all. `fileOf` finds an entry point. */
+export async function checkBuiltTypes({ fileOf }) {
+  const m = await import(pathToFileURL(fileOf('meldkit')))
+  const { open } = await import(pathToFileURL(fileOf('meldkit/store')))
   const add = (edit, n) => edit.add(n)
   const set = (edit, n) => edit.set(n)
   const put = (edit, n) => edit.set(`key ${n}`, n)

@@ -6,16 +6,14 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
-import { distName } from './entries.mjs'
 
-/** Throws if a schedule goes wrong. `dist` has the entry points. */
-export async function checkBuiltModel(dist, schedules) {
-  const lazy = join(dist, 'lazy')
+/** Throws if a schedule goes wrong. `fileOf` finds an entry point, and `lazy` is the folder of its lazy modules. */
+export async function checkBuiltModel({ fileOf, lazy }, schedules) {
   // Virtual time does not wait for files.
   const imports = readdirSync(lazy).map(name => `await import(${JSON.stringify(pathToFileURL(join(lazy, name)).href)})`)
   const toDist = ({ onResolve }) =>
     onResolve({ filter: /^meldkit\b/ }, ({ path }) => ({
-      path: pathToFileURL(join(dist, `${distName(path)}.js`)).href,
+      path: pathToFileURL(fileOf(path)).href,
       external: true,
     }))
   // Below the project, so that other packages are found.

@@ -44,7 +44,11 @@ export function checkNodeFiles(folder, ids) {
   steps.forEach(({ what, most }, i) => {
     assert(added[i].length > 0 && added[i].length <= most, `${what} may load ${most} files:\n${added[i].join('\n')}`)
   })
-  const foreign = all.filter(url => !/\/dist\/(node\/|shared\/common-js\.cjs)/.test(url))
-  assert.deepEqual(foreign, [], 'Node must load only dist/node/.')
+  const foreign = all.filter(url => !/\/dist\/(node\/|.*\.node\.c?js$|shared\/common-js\.cjs)/.test(url))
+  assert.deepEqual(foreign, [], 'Node must load only its own files.')
+  assert(
+    all.some(url => /\/meldkit\/dist\/index[^/]*$/.test(url)),
+    "Programs find the package's folder two levels above its main file.",
+  )
   return added.map(({ length }) => length)
 }

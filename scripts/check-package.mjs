@@ -13,7 +13,7 @@ import { checkNames } from './check-names.mjs'
 import { checkNodeFiles } from './check-node-files.mjs'
 import { exampleProblems, tryStarter } from './check-packed-examples.mjs'
 import { root } from './ensure-install.mjs'
-import { distName, onlyEs } from './entries.mjs'
+import { distName, nodeName, onlyEs } from './entries.mjs'
 import { packInto } from './pack.mjs'
 import { importTs } from './run-ts.mjs'
 
@@ -53,8 +53,12 @@ console.log(`Node loads one copy, and few files in each step: ${checkNodeFiles(f
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
 // A lazy module with an import can deadlock a top-level `await open(…)`: see scripts/lazy-modules.mjs.
-const [forBundlers, forNode] = [join(installed, 'dist'), join(installed, 'dist', 'node')]
-for (const lazy of [join(forBundlers, 'lazy'), join(forNode, 'lazy')])
+const copyOf = (nameOf, lazy) => ({
+  fileOf: entry => join(installed, 'dist', `${nameOf(entry)}.js`),
+  lazy: join(installed, 'dist', lazy),
+})
+const [forBundlers, forNode] = [copyOf(distName, 'lazy'), copyOf(nodeName, 'node/lazy')]
+for (const { lazy } of [forBundlers, forNode])
   for (const file of readdirSync(lazy))
     if (/^import\b|\bimport\(/m.test(readFileSync(join(lazy, file), 'utf8')))
       throw new Error(`${join(lazy, file)} imports another module.`)
@@ -63,7 +67,7 @@ await checkBuiltModel(forBundlers, 30)
 // Its lazy modules copy much less, and the checks of releases and runtimes run it too.
 await checkBuiltModel(forNode, 6)
 console.log('The outbox model passes on dist/.')
-for (const dist of [forBundlers, forNode]) await checkBuiltTypes(dist)
+for (const copy of [forBundlers, forNode]) await checkBuiltTypes(copy)
 await checkBuiltMessages(folder)
 console.log('dist/ forwards all types as unknown fields, and only production bundles have short messages.')
 

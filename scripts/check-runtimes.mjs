@@ -41,8 +41,8 @@ function bundle(source, target, options = { packages: 'external' }) {
 const load = file => import(pathToFileURL(file).href)
 const program = bundle('scripts/runtimes/program.mjs', 'program.mjs')
 const { schema } = await load(bundle('examples/durable-object/schema.ts', 'schema.mjs'))
-const { issueToken, open } = await load(join(folder, 'node_modules/meldkit/dist/node/store.js'))
-const { webSocket } = await load(join(folder, 'node_modules/meldkit/dist/node/transport/websocket.js'))
+const { issueToken, open } = await load(join(folder, 'node_modules/meldkit/dist/store.node.js'))
+const { webSocket } = await load(join(folder, 'node_modules/meldkit/dist/transport/websocket.node.js'))
 
 const SECRET = 'a secret of 32 random characters'
 const env = { ...process.env, SECRET, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', DENO_DIR: join(folder, 'deno-dir') }

@@ -4,10 +4,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from './ensure-install.mjs'
-import { distName, entries, mapEntries } from './entries.mjs'
+import { distName, entries, mapEntries, nodeName } from './entries.mjs'
 
 const exports = mapEntries(name => {
-  const [file, forNode] = [`./dist/${distName(name)}`, `./dist/node/${distName(name)}`]
+  const [file, forNode] = [`./dist/${distName(name)}`, `./dist/${nodeName(name)}`]
   const conditions = {
     import: { types: `${file}.d.ts`, node: `${forNode}.js`, default: `${file}.js` },
     require: { types: `${file}.d.cts`, node: `${forNode}.cjs`, default: `${file}.cjs` },

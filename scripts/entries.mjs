@@ -55,6 +55,9 @@ export const command = 'src/lab/cli/main.ts'
 /** Returns the path of an entry point in dist/, without an ending. */
 export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meldkit/'.length))
 
+/** The same for Node. The file stands beside that for bundlers, since programs find the package's folder from its path. */
+export const nodeName = name => `${distName(name)}.node`
+
 /** Returns an object with the key and value that `pairOf` returns for each entry point. */
 export const mapEntries = pairOf =>
   Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))

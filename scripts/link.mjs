@@ -6,7 +6,7 @@
 import { posix } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
 import { arrange } from './arrange.mjs'
-import { command, distName, entries } from './entries.mjs'
+import { command, distName, entries, nodeName } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { includeInnerImports, lazyModules, linkImports, withLazyPaths } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
@@ -59,7 +59,7 @@ function forBundlers(program) {
       ? 'primitives'
       : reached.flatMap((all, i) => (all.has(statement) ? i : [])).join(),
   )
-  const files = entryFiles(program, '')
+  const files = entryFiles(program, distName)
   for (const chunk of chunks.values()) {
     const { source } = chunk.at(-1)
     if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: chunk })
@@ -91,10 +91,10 @@ function forNode(program) {
     if (base.has(statement)) return 'base'
     return main.has(statement) ? 'main' : reached.flatMap(([name, all]) => (all.has(statement) ? name : [])).join()
   })
-  const files = entryFiles(program, 'node/')
+  const files = entryFiles(program, nodeName)
   for (const [key, chunk] of chunks) {
     const name = key.includes(',') ? shortName(chunk.at(-1).source) : key
-    if (key in entries) files.get(`node/${distName(key)}.js`).statements = chunk
+    if (key in entries) files.get(`${nodeName(key)}.js`).statements = chunk
     else addFile(files, key === command ? 'cli' : `node/shared/${name}`, { statements: chunk })
   }
   return modulesOf(files, later, 'node/', declared, statements => statements)
@@ -112,10 +112,9 @@ function groupsOf(statements, keyOf) {
   return groups
 }
 
-function entryFiles({ exportsOf }, folder) {
+function entryFiles({ exportsOf }, nameOf) {
   const files = new Map()
-  for (const [name, source] of Object.entries(entries))
-    addFile(files, folder + distName(name), { exports: exportsOf.get(source) })
+  for (const [name, source] of Object.entries(entries)) addFile(files, nameOf(name), { exports: exportsOf.get(source) })
   return files
 }
 

@@ -27,7 +27,7 @@ async function install(): Promise<string> {
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   for (const file of files) cpSync(join(root, 'examples/starter', file), join(folder, file))
   // This one build serves Node too.
-  const manifest = readFileSync(join(root, 'package.json'), 'utf8').replaceAll('./dist/node/', './dist/')
+  const manifest = readFileSync(join(root, 'package.json'), 'utf8').replaceAll('.node.', '.')
   writeFileSync(join(installed, 'package.json'), manifest)
   const used = Object.entries(entries).filter(([name]) => files.some(file => read(file).includes(`from '${name}'`)))
   const entryPoints = Object.fromEntries(used.map(([name, source]) => [distName(name), join(root, source)]))
