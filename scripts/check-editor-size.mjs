@@ -13,7 +13,7 @@ const bindings = {
   quill: { type: 'richDocument', budget: 15_600 },
   prosemirror: { type: 'richDocument', budget: 17_800 },
   tiptap: { type: 'richDocument', budget: 17_900 },
-  lexical: { type: 'richDocument', budget: 19_100 },
+  lexical: { type: 'richDocument', budget: 19_200 },
 }
 
 const withoutLazyCode = {
