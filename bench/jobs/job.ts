@@ -120,3 +120,26 @@ export function filled<Doc>(map: MapShape<Doc>, n: number, id = 0): Doc {
 export function expectEqual(found: unknown, wanted: unknown, what: string): void {
   if (found !== wanted) throw new Error(`${what}: expected ${wanted}, found ${found}`)
 }
+
+/** Times steps on `n` entries, in µs each. A step writes a value at an index, and returns what a snapshot then has there. */
+export function timedSteps(
+  plan: Plan,
+  n: number,
+  fewer: number,
+  start: (size: number) => (index: number, value: number) => unknown,
+): Measured {
+  const { steps: count, note } = steps(plan, n, fewer)
+  const size = scaled(plan, n)
+  const step = start(size)
+  let next = size
+  const ms = timed({
+    prepare: () => undefined,
+    work: () => {
+      let found: unknown
+      for (let i = 0; i < count; i++, next++) found = step((next * 7919) % size, next)
+      return found
+    },
+    check: found => expectEqual(found, next - 1, 'the newest value'),
+  })
+  return { values: { us: (ms / count) * 1000 }, ...(note && { note }) }
+}

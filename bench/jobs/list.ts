@@ -1,7 +1,7 @@
 /** Jobs on a list of objects of which every version is wanted as a value. */
 import type { ListShape } from '../peers/peer'
 import { atMost, otherCrdts, ratioToBest } from './goal'
-import { expectEqual, type Job, type Measured, type Plan, scaled, steps, timed } from './job'
+import { type Job, type Measured, type Plan, timedSteps } from './job'
 
 const n = 10_000
 /** The steps of libraries that are fast enough for more than 100. */
@@ -37,22 +37,11 @@ export const listDrafts: Job = {
 }
 
 function stepping(list: ListShape<unknown>, write: typeof list.set, plan: Plan): Measured {
-  const { steps: count, note } = steps(plan, n, stepCounts[plan.peer] ?? 100)
-  const size = scaled(plan, n)
-  let doc = list.filled(size)
-  let next = size
-  const ms = timed({
-    prepare: () => undefined,
-    work: () => {
-      let found: unknown
-      for (let i = 0; i < count; i++, next++) {
-        const index = (next * 7919) % size
-        doc = write(doc, index, next)
-        found = list.read(list.snapshot(doc), index)
-      }
-      return found
-    },
-    check: found => expectEqual(found, next - 1, 'the newest number'),
+  return timedSteps(plan, n, stepCounts[plan.peer] ?? 100, size => {
+    let doc = list.filled(size)
+    return (index, value) => {
+      doc = write(doc, index, value)
+      return list.read(list.snapshot(doc), index)
+    }
   })
-  return { values: { us: (ms / count) * 1000 }, ...(note && { note }) }
 }

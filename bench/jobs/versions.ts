@@ -1,6 +1,6 @@
 /** Jobs that need every version as a value: a snapshot after each change, and edits by assignment to drafts. */
 import { atMost, otherCrdts, ratioToBest } from './goal'
-import { expectEqual, filled, type Job, scaled, steps, timed } from './job'
+import { expectEqual, filled, type Job, scaled, steps, timed, timedSteps } from './job'
 
 const n = 10_000
 const persistent = ['meldkit', 'meldkit-or-map', 'immutable']
@@ -16,24 +16,14 @@ export const snapshots: Job = {
   run({ map }, plan) {
     const { snapshot, read } = map ?? {}
     if (map === undefined || snapshot === undefined || read === undefined) return
-    const { steps: count, note } = steps(plan, n, persistent.includes(plan.peer) ? n : 100)
-    const size = scaled(plan, n)
-    let doc = filled(map, size)
-    let next = size
-    const ms = timed({
-      prepare: () => undefined,
-      work: () => {
-        let found: unknown
-        for (let i = 0; i < count; i++, next++) {
-          const key = `key${(next * 7919) % size}`
-          doc = map.set(doc, key, next)
-          found = read(snapshot(doc), key)
-        }
-        return found
-      },
-      check: found => expectEqual(found, next - 1, 'the newest value'),
+    return timedSteps(plan, n, persistent.includes(plan.peer) ? n : 100, size => {
+      let doc = filled(map, size)
+      return (index, value) => {
+        const key = `key${index}`
+        doc = map.set(doc, key, value)
+        return read(snapshot(doc), key)
+      }
     })
-    return { values: { us: (ms / count) * 1000 }, ...(note && { note }) }
   },
 }
 
