@@ -10,7 +10,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas } from '../../core/clock/replica-map'
+import { countReplicas, mapOfOne } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logDropFirst, logItems, logPush } from '../../core/collections/log'
 import { type Mark, retain } from '../../replica/chain'
 import { merge } from '../../replica/merge'
@@ -96,7 +96,7 @@ export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]):
   const id = deltas[0]?.seen.ids[0] as ReplicaId
   const { counter, stamp } = marks.at(-1) as Mark
   const runs = [(marks[0] as Mark).counter + 1, counter]
-  const seen = { ids: [id], values: [runs] }
+  const seen = mapOfOne([id], runs)
   const none = emptyContext()
   const state = joinAll(
     deltas.map(({ state }) => state),
@@ -109,7 +109,7 @@ export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]):
     ),
     seen,
   )
-  return makeDelta<AnyCrdt>(true, seen, ahead, { ids: seen.ids, values: [retain(id, marks, runs)] }, stamp, state)
+  return makeDelta<AnyCrdt>(true, seen, ahead, mapOfOne(seen.ids, retain(id, marks, runs)), stamp, state)
 }
 
 /** Returns the marks before, between and after several changes, if each was made right after the previous one. */

@@ -99,7 +99,7 @@ function parted<Slot>(slots: readonly Slot[]): Slot[][] {
 /** A path from the root to one span, which the searches set and `splice` follows; made once for many edits. */
 export interface Path<C> {
   root: Node<C>
-  /** The token of whoever builds: the arrays of nodes that carry it are changed in place. Null copies them all. */
+  /** The builder's token. Nodes that carry it have their arrays changed in place. Null copies every array. */
   owner: object | null
   /** The nodes from the root down to the leaf, and which slot is taken in each. */
   readonly nodes: Node<C>[]

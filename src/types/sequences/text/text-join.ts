@@ -10,6 +10,7 @@ import { type Seen, touchesOnlyNamed } from '../../contract'
 import { type Deletion, lastDot } from '../delete-log'
 import { isFound, openWriterLog } from '../editor'
 import { joinSequences } from '../join'
+import { isWaiting } from '../pending'
 import { indexAtPath, spanAt } from '../span-tree'
 import { emptyState, type Piece, type SequenceState } from '../state'
 import { type EditDelta, isEdit, safeEdit } from './edit-delta'
@@ -31,9 +32,9 @@ export function joinTexts(a: State, b: State, seenByA: Seen, seenByB: Seen, owne
 /** Returns undefined unless `b` is empty or one edit, and applying it is simple. */
 function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
   if (isEdit(a)) return b === emptyState() ? a : isEdit(b) ? replacement(a, b) : undefined
-  const { pending, floor, revivals } = isTail(a) ? a.base : a
-  const { gone, pieces, dropped } = pending
-  if (gone === null || gone.ids.length + pieces.length + dropped.ids.length + revivals.length > 0) return undefined
+  const base = isTail(a) ? a.base : a
+  const { pending, floor, revivals } = base
+  if (pending.gone === null || isWaiting(base) || pending.dropped.ids.length + revivals.length > 0) return undefined
   // A record joins each of its fields, and most of them are empty in a delta.
   if (!isEdit(b)) return b === emptyState() ? a : undefined
   const { writer, deletions, piece } = b
