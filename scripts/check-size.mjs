@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_650, esbuild: 88_350 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 111_250, esbuild: 113_900 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_750, esbuild: 88_500 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 111_290, esbuild: 114_050 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -5,6 +5,7 @@
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
  * replaced when it grows; earlier entries stand in a tree that versions share.
  */
+import { withShapeKept } from '../../core/base/prototype'
 import type { Runs } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import {
@@ -37,16 +38,18 @@ export interface DeleteLog {
   readonly last: Deletion | null
 }
 
-class DeletionRecord implements Deletion {
-  constructor(
-    readonly counter: number,
-    readonly dots: number,
-    readonly id: ReplicaId,
-    readonly from: number,
-    readonly length: number,
-    readonly step: 1 | -1,
-  ) {}
-}
+const DeletionRecord = /* @__PURE__ */ withShapeKept(
+  class implements Deletion {
+    constructor(
+      readonly counter: number,
+      readonly dots: number,
+      readonly id: ReplicaId,
+      readonly from: number,
+      readonly length: number,
+      readonly step: 1 | -1,
+    ) {}
+  },
+)
 
 const none: DeleteLog = { closed: [], last: null }
 

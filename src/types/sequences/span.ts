@@ -1,6 +1,7 @@
 /**
  * Spans: visible or deleted pieces of one run, with their content.
  */
+import { withShapeKept } from '../../core/base/prototype'
 import type { Run } from './run'
 
 /** The content of a sequence: a string, or an array with an entry for each element. */
@@ -17,15 +18,17 @@ export interface Span<C> {
   readonly content: C | null
 }
 
-class SpanRecord<C> implements Span<C> {
-  constructor(
-    readonly run: Run,
-    readonly offset: number,
-    readonly length: number,
-    readonly isLive: boolean,
-    readonly content: C | null,
-  ) {}
-}
+const SpanRecord = /* @__PURE__ */ withShapeKept(
+  class<C> implements Span<C> {
+    constructor(
+      readonly run: Run,
+      readonly offset: number,
+      readonly length: number,
+      readonly isLive: boolean,
+      readonly content: C | null,
+    ) {}
+  },
+)
 
 /** Makes a span; all are made here. */
 export function makeSpan<C>(run: Run, offset: number, length: number, isLive: boolean, content: C | null): Span<C> {
