@@ -10,7 +10,7 @@ export default {
     'test/editors/support/{tab,mixed-driver}.ts',
     'test/processes/*.test.ts',
     'test/processes/writer.ts',
-    'test/processes/support/{built-in-websocket,feed-server,presence-page,race-server,room-server,soak,worker}.ts',
+    'test/processes/support/{built-in-websocket,feed-server,presence-page,race-server,room-server,soak,typing-after-gc,worker}.ts',
     'examples/*.{ts,tsx}',
     'examples/*/main.ts',
     'examples/editors/*.{ts,tsx}',

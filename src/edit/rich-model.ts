@@ -9,7 +9,7 @@ import { type Json, valuesEqual } from '../core/codec/value'
 import type { AnyCrdt } from '../types/contract'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { RichTextEdit } from '../types/sequences/rich-text/rich-edit'
-import { unitIn } from '../types/sequences/text/text'
+import { unitIn } from '../types/sequences/text/pairs'
 import { type Changes, newLength, oldLength, total } from './changes'
 import { hasMarks, plainModel, type TextModel, textOf } from './text-model'
 

@@ -4,7 +4,8 @@
 
 import { isWellFormed } from '../core/clock/replica-id'
 import type { AnyCrdt } from '../types/contract'
-import { cutsPair, type TextEdit, type TextState, viewText } from '../types/sequences/text/text'
+import { cutsPair } from '../types/sequences/text/pairs'
+import { type TextEdit, type TextState, viewText } from '../types/sequences/text/text'
 import { textChanges } from '../types/sequences/text/text-changes'
 import { applied, type Changes, newLength, oldLength } from './changes'
 

@@ -211,3 +211,13 @@ describe('the lanes of a text', () => {
     expect(view(Fast, merge(Fast, reader, JSON.parse(JSON.stringify(delta))))).toBe('green tea')
   })
 })
+
+test('versions that share the path of one tail can be read in any order', () => {
+  const Note = text()
+  const versions = [change(Note, replica(Note, 'ann'), note => note.insert(0, 'green tea'))[0]]
+  const edit = (recipe: (note: TextEdit) => void) => versions.push(change(Note, versions.at(-1)!, recipe)[0])
+  for (const [at, letter] of [...'ish'].entries()) edit(note => note.insert(5 + at, letter))
+  for (const at of [3, 2, 1]) edit(note => note.delete(at))
+  const values = ['green tea', 'greeni tea', 'greenis tea', 'greenish tea', 'grenish tea', 'grnish tea', 'gnish tea']
+  for (const at of [5, 2, 6, 1, 4, 3, 0]) expect(view(Note, versions[at]!)).toBe(values[at])
+})

@@ -12,14 +12,14 @@ import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
 import type { Cutting } from '../contract'
 import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'
-import { partOfPiece, pieceOf } from './integrate'
+import { partOfPiece } from './integrate'
 import { settled } from './join'
 import { piecesOf } from './pending'
 import { partOfRevival, type Revival } from './revival'
 import { nextStart } from './run-index'
 import { type Content, partOf } from './span'
 import { emptyTree, spanAt } from './span-tree'
-import { makePending, makeState, noWriterLog, type Piece, type SequenceState, type WriterLog } from './state'
+import { makePending, makeState, noWriterLog, type Piece, pieceOf, type SequenceState, type WriterLog } from './state'
 import { eachPart } from './tombstones'
 
 /** Where the next part begins: in the log of a writer, and behind all of them in a pending piece, then in a revival. */
@@ -135,7 +135,7 @@ function take<C extends Content>(
   const placed = (length: number): void => {
     const { within } = editor.path
     const span = partOf(spanAt(editor.path), within, within + length)
-    taken.pieces.push(pieceOf(span, null))
+    taken.pieces.push(pieceOf(span))
     found += length
     const first = span.run.start + span.offset
     if (span.content === null) taken.lost = addRange(taken.lost, id, first, first + length - 1)

@@ -20,13 +20,13 @@ import { mapReplicas } from '../../core/clock/replica-map'
 import type { Seen } from '../contract'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'
-import { partOfPiece, pieceOf } from './integrate'
+import { partOfPiece } from './integrate'
 import { eachRange, piecesOf } from './pending'
 import type { Run } from './run'
 import { runIndexOf } from './run-index'
 import { appendSpan, type Content, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makePending, type Patch, type Piece } from './state'
+import { makePending, type Patch, type Piece, pieceOf } from './state'
 import { within } from './tombstones'
 
 /** Drops the elements of a context. O(n). */
@@ -56,7 +56,7 @@ export function dropElements<C extends Content>(
       if (hasParentIn(span, cut)) {
         const { run, offset, length } = span
         // A pending element holds no replicated data: that waits as a patch.
-        orphans.push(pieceOf(span, span.content === null ? null : rules))
+        orphans.push(pieceOf(span, span.content && rules?.blank(span.length)))
         rules?.keepAsPatches(span, held)
         cut = addRange(cut, run.id, run.start + offset, run.start + offset + length - 1)
       } else stays.push(span)
@@ -104,7 +104,7 @@ export function dropElements<C extends Content>(
 
 /** Returns true if the first element of a span hangs on one of these dots. */
 export function hasParentIn<C extends Content>(span: Span<C>, dots: CausalContext): boolean {
-  const { parentId, parentCounter } = pieceOf(span, null)
+  const { parentId, parentCounter } = pieceOf(span)
   return hasSeen(dots, parentId, parentCounter)
 }
 

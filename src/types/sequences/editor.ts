@@ -15,11 +15,12 @@ import {
   setOf,
 } from '../../core/clock/replica-map'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
-import { hangsOn, left, makeRun, type Run, right, rootRun, type Side } from './run'
+import { hangsOn, left, makeRun, type Run, right, rootRun } from './run'
 import { addRun, findRun, type RunIndex } from './run-index'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import {
   isEmptyTree,
+  type Node,
   nextSpan,
   type Path,
   pathIn,
@@ -27,21 +28,19 @@ import {
   seekGap,
   seekIndex,
   seekStart,
-  spanAfter,
   spanAt,
-  spanBefore,
   splice,
   treeOf,
 } from './span-tree'
 import {
   goneOf,
   makePending,
-  makePiece,
   noPending,
   noPendingPlaced,
   noWriterLog,
   type Pending,
   type Piece,
+  pieceOf,
   type SequenceState,
   settledState,
   type WriterLog,
@@ -149,40 +148,48 @@ export function insertAtStart<C extends Content>(
   counter: number,
   content: C,
 ): Piece<C> {
-  const { path } = editor
-  if (isEmptyTree(path.root)) return insertFirst(editor, id, counter, content)
-  seekStart(path)
-  const next = spanAt(path)
-  return insertHanging(editor, id, counter, content, next.run, next.offset, left, 0)
+  if (isEmptyTree(editor.path.root)) return insertFirst(editor, id, counter, content)
+  seekStart(editor.path)
+  editor.path.within = -1
+  return insertBehind(editor, id, counter, content)
 }
 
-/**
- * Inserts behind the element at which the path points, whether that shows or not. That element is the parent unless something
- * hangs right of it already; then the next element is.
- */
+/** Inserts behind the element at which the path points, whether that shows or not. */
 export function insertBehind<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
   counter: number,
   content: C,
 ): Piece<C> {
-  const { path } = editor
+  const span = spanBehind(editor.path, id, counter, content)
+  if (span.offset === 0) addNewRun(editor, span.run)
+  putSpan(editor.path, span, editor.path.within + 1)
+  return pieceOf(span)
+}
+
+/**
+ * Makes the span of new elements behind the one at which the path points, in a new run or as the rest of their parent's. That
+ * element is the parent unless something hangs right of it already; then the next element is.
+ */
+export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, counter: number, content: C): Span<C> {
   const span = spanAt(path)
-  const cut = path.within + 1
   let parent = span.run
-  let offset = span.offset + path.within
-  let side = right
-  const next = cut < span.length ? undefined : nextSpan(path)
-  if (cut < span.length) {
-    // The next element of the chain hangs right of it.
-    offset++
-    side = left
-  } else if (next !== undefined && hangsOn(parent, offset, right, next.run, next.offset)) {
-    parent = next.run
-    offset = next.offset
-    side = left
+  // Inside a span, the next element of the chain hangs right of it.
+  let offset = span.offset + path.within + 1
+  let side = left
+  if (path.within + 1 === span.length) {
+    const next = nextSpan(path)
+    if (next !== undefined && hangsOn(parent, offset - 1, right, next.run, next.offset)) {
+      parent = next.run
+      offset = next.offset
+    } else {
+      offset--
+      side = right
+    }
   }
-  return insertHanging(editor, id, counter, content, parent, offset, side, cut)
+  const isChain = side === right && parent.id === id && parent.start + offset === counter - 1
+  const run = isChain ? parent : makeRun(id, counter, parent, offset, side)
+  return makeSpan(run, counter - run.start, content.length, true, content)
 }
 
 function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counter: number, content: C): Piece<C> {
@@ -194,28 +201,9 @@ function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counte
     editor.pending = isNothing ? noPendingPlaced() : makePending(null, pieces, goneOf(editor), lost, dropped, patches)
   }
   addNewRun(editor, run)
-  editor.path.root = treeOf([makeSpan(run, 0, content.length, true, content)])
-  return makePiece(id, counter, content.length, rootRun.id, 0, right, content)
-}
-
-/** Inserts children of an element, as a new run or as the rest of its run. They stand `cut` elements behind the start of the span at the path. */
-function insertHanging<C extends Content>(
-  editor: Editor<C>,
-  id: ReplicaId,
-  counter: number,
-  content: C,
-  parent: Run,
-  parentOffset: number,
-  side: Side,
-  cut: number,
-): Piece<C> {
-  const { length } = content
-  const parentCounter = parent.start + parentOffset
-  const isChain = side === right && parent.id === id && parentCounter === counter - 1
-  const run = isChain ? parent : makeRun(id, counter, parent, parentOffset, side)
-  if (!isChain) addNewRun(editor, run)
-  putSpan(editor.path, makeSpan(run, counter - run.start, length, true, content), cut)
-  return makePiece(id, counter, length, parent.id, parentCounter, side, content)
+  const span = makeSpan(run, 0, content.length, true, content)
+  editor.path.root = treeOf([span])
+  return pieceOf(span)
 }
 
 /** Enters a run in the log of its writer. */
@@ -224,24 +212,28 @@ export function addNewRun<C extends Content>(editor: Editor<C>, run: Run): void 
   editor.runs = addRun(editor.runs, run)
 }
 
-/** Puts a span `cut` elements behind the start of the span at the path, which is cut in two if need be. */
-export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, cut: number): void {
-  const span = spanAt(path)
-  const at = path.at[path.depth] as number
-  const gained = fresh.isLive ? fresh.length : 0
-  const isJoined = cut === span.length && continues(span, fresh)
-  if (cut > 0 && cut < span.length)
-    splice(path, at, 1, partOf(span, 0, cut), fresh, partOf(span, cut, span.length), gained)
-  else
-    splice(
-      path,
-      cut === 0 || isJoined ? at : at + 1,
-      Number(isJoined),
-      isJoined ? joined(span, fresh) : fresh,
-      null,
-      null,
-      gained,
-    )
+/** Puts a span in the place of the elements `from … to - 1` of the span at the path. It merges with neighbours that it continues. */
+export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: number, to: number = from): void {
+  const { spans } = path.nodes[path.depth] as Node<C>
+  let start = path.at[path.depth] as number
+  let end = start + 1
+  const span = spans[start] as Span<C>
+  const before = from > 0 ? partOf(span, 0, from) : start > 0 ? (spans[--start] as Span<C>) : null
+  const after = to < span.length ? partOf(span, to, span.length) : end < spans.length ? (spans[end++] as Span<C>) : null
+  let first = before
+  let middle = fresh
+  let last = after
+  if (before !== null && continues(before, middle)) {
+    middle = joined(before, middle)
+    first = null
+  }
+  if (after !== null && continues(middle, after)) {
+    middle = joined(middle, after)
+    last = null
+  }
+  const gained = (fresh.isLive ? fresh.length : 0) - (span.isLive ? to - from : 0)
+  if (first === null) splice(path, start, end - start, middle, last, null, gained)
+  else splice(path, start, end - start, first, middle, last, gained)
 }
 
 /**
@@ -298,27 +290,8 @@ export function replacePart<C extends Content>(
   isLive: boolean,
   content: C | null,
 ): void {
-  const span = spanAt(path)
-  let at = path.at[path.depth] as number
-  const to = from + length
-  let part = makeSpan(span.run, span.offset + from, length, isLive, content)
-  const before = from > 0 ? partOf(span, 0, from) : null
-  const after = to < span.length ? partOf(span, to, span.length) : null
-  let drop = 1
-  const previous = before === null ? spanBefore(path) : undefined
-  if (previous !== undefined && continues(previous, part)) {
-    part = joined(previous, part)
-    at--
-    drop++
-  }
-  const next = after === null ? spanAfter(path) : undefined
-  if (next !== undefined && continues(part, next)) {
-    part = joined(part, next)
-    drop++
-  }
-  const gained = (isLive ? length : 0) - (span.isLive ? length : 0)
-  if (before === null) splice(path, at, drop, part, after, null, gained)
-  else splice(path, at, drop, before, part, after, gained)
+  const { run, offset } = spanAt(path)
+  putSpan(path, makeSpan(run, offset + from, length, isLive, content), from, from + length)
 }
 
 /** Whether an element is placed; the editor's path then points at it. */

@@ -4,7 +4,6 @@
  * There is no scan and no conflict to resolve: an element's address in the Fugue tree says where it stands. One search
  * finds the place; that the parent is there is seen from the neighbours, since what hangs on an element stands beside it.
  */
-import type { ElementRules } from './content'
 import { addNewRun, type Editor, putSpan, runsOf } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
 import { findRun } from './run-index'
@@ -128,14 +127,4 @@ function hasParent<C extends Content>(path: Path<C>, cut: number, parent: Run, o
 /** Whether an element is placed. */
 export function isPlaced<C extends Content>(editor: Editor<C>, run: Run | undefined, counter: number): boolean {
   return run !== undefined && seekElement(editor.path, run, counter - run.start)
-}
-
-/** The piece of a span of placed elements; what replicated data they hold is told apart. */
-export function pieceOf<C extends Content>(span: Span<C>, rules: ElementRules<C> | null): Piece<C> {
-  const { run, offset, length } = span
-  const content = rules === null ? span.content : rules.blank(length)
-  if (offset > 0) return makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content)
-  const parent = run.parent as Run
-  const parentCounter = parent === rootRun ? 0 : parent.start + run.parentOffset
-  return makePiece(run.id, run.start, length, parent.id, parentCounter, run.side, content)
 }

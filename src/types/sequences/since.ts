@@ -27,7 +27,7 @@ import type { ElementRules } from './content'
 import { deleteLogWithin } from './delete-log'
 import { unseenParts } from './drop'
 import { edit } from './editor'
-import { partOfPiece, pieceOf } from './integrate'
+import { partOfPiece } from './integrate'
 import { settled } from './join'
 import { eachRange, overlapping } from './pending'
 import {
@@ -47,6 +47,7 @@ import {
   makeState,
   noWriterLog,
   type Piece,
+  pieceOf,
   type SequenceState,
   type WriterLog,
 } from './state'
@@ -82,7 +83,7 @@ export function sequenceSince<C extends Content>(
   const tell = (span: Span<C>, from: number, to: number): void => {
     const first = span.run.start + span.offset
     eachRange(within(claimed, span.run.id, first + from, first + to - 1), (low, high) => {
-      pieces.push(pieceOf(partOf(span, low - first, high - first + 1), rules))
+      pieces.push(pieceOf(partOf(span, low - first, high - first + 1), rules?.blank(high - low + 1)))
       if (!span.isLive && span.content === null) lose(span, low - first, high - first + 1)
     })
   }

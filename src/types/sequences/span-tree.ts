@@ -3,13 +3,12 @@
  *
  * A span is a piece of one run, either visible or deleted. Each node stores its number of visible elements and its first element. So
  * the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span copies one path, and reuses
- * the arrays of nodes that have the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
+ * the arrays of inner nodes that have the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
  * but never join; `treeOf` rebuilds a compact tree.
  */
 
 import { sharedBy } from '../../core/base/memo'
 import type { Dot } from '../../core/clock/dot'
-import { blankSlots } from '../../core/collections/champ'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
 
@@ -99,7 +98,7 @@ function parted<Slot>(slots: readonly Slot[]): Slot[][] {
 /** A path from the root to one span, which the searches set and `splice` follows; made once for many edits. */
 export interface Path<C> {
   root: Node<C>
-  /** The builder's token. Nodes that carry it have their arrays changed in place. Null copies every array. */
+  /** The builder's token. Inner nodes that carry it have their arrays changed in place. Null copies every array. */
   owner: object | null
   /** The nodes from the root down to the leaf, and which slot is taken in each. */
   readonly nodes: Node<C>[]
@@ -120,19 +119,9 @@ export function spanAt<C>(path: Path<C>): Span<C> {
   return (path.nodes[path.depth] as Node<C>).spans[path.at[path.depth] as number] as Span<C>
 }
 
-/** The span before it in the same leaf. */
-export function spanBefore<C>(path: Path<C>): Span<C> | undefined {
-  return (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) - 1]
-}
-
-/** The span after it in the same leaf. */
-export function spanAfter<C>(path: Path<C>): Span<C> | undefined {
-  return (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) + 1]
-}
-
 /** The span after it in document order, also where it is in another leaf. */
 export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
-  const near = spanAfter(path)
+  const near = (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) + 1]
   if (near !== undefined) return near
   for (let level = path.depth - 1; level >= 0; level--) {
     const kid = (path.nodes[level] as Node<C>).kids[(path.at[level] as number) + 1]
@@ -164,23 +153,24 @@ export function splice<C>(
   const { nodes, owner } = path
   let level = path.depth
   let old = nodes[level] as Node<C>
-  const added = c !== null ? 3 : b !== null ? 2 : 1
-  let end = from + added
-  let slots = withRoom(old.spans as Slots<C>, from + drop, added - drop, owner !== null && old.owner === owner)
-  slots[from] = a
-  if (b !== null) slots[from + 1] = b
-  if (c !== null) slots[from + 2] = c
+  const { spans } = old
+  let slots: Slots<C> =
+    b === null
+      ? spans.toSpliced(from, drop, a)
+      : c === null
+        ? spans.toSpliced(from, drop, a, b)
+        : spans.toSpliced(from, drop, a, b, c)
+  let isAtEdge = from + drop >= spans.length
   for (;;) {
     const { height } = old
     let visible = old.visible + gained
     let split: Node<C> | undefined
     if (slots.length > slotsMax) {
-      const keep = end >= slots.length ? keptAtEdge : slots.length >> 1
+      const keep = isAtEdge ? keptAtEdge : slots.length >> 1
       split = countedNode(owner, height, slots.slice(keep))
       slots = slots.slice(0, keep)
       visible -= split.visible
     }
-    // The slots of an owned node may be changed in place, so a new record for it is cheap.
     const node = nodeOf(owner, height, slots, visible)
     if (level-- === 0) {
       path.root = split === undefined ? node : countedNode(owner, height + 1, [node, split])
@@ -188,28 +178,12 @@ export function splice<C>(
     }
     old = nodes[level] as Node<C>
     const i = path.at[level] as number
-    slots = withRoom(old.kids as Slots<C>, i + 1, split === undefined ? 0 : 1, owner !== null && old.owner === owner)
+    const { kids } = old
+    if (split !== undefined) slots = kids.toSpliced(i, 1, node, split)
+    else slots = owner !== null && old.owner === owner ? (kids as Node<C>[]) : kids.slice()
     slots[i] = node
-    if (split !== undefined) slots[i + 1] = split
-    end = i + 2
+    isAtEdge = i + 1 === kids.length
   }
-}
-
-/** The slots with those from `from` on moved by some places; the same array where it is owned and does not grow. */
-function withRoom<Slot>(slots: Slot[], from: number, by: number, isOwned: boolean): Slot[] {
-  const { length } = slots
-  if (by > 0) {
-    const grown = blankSlots(length + by) as Slot[]
-    for (let i = 0; i < from; i++) grown[i] = slots[i] as Slot
-    for (let i = from; i < length; i++) grown[i + by] = slots[i] as Slot
-    return grown
-  }
-  const kept = isOwned ? slots : slots.slice()
-  if (by < 0) {
-    for (let i = from; i < length; i++) kept[i + by] = kept[i] as Slot
-    kept.length = length + by
-  }
-  return kept
 }
 
 /** Calls `visit` with every span in document order. */
@@ -259,15 +233,23 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
  * Returns false if there is none. O(log n), however many tombstones there are.
  */
 export function seekGap<C>(path: Path<C>, index: number): boolean {
+  const isInside = index < path.root.visible
+  if (isInside) seekIndex(path, index)
+  return !isEmptyTree(path.root) && stepBack(path, isInside)
+}
+
+/**
+ * Moves a path one element back, or to the last element if it points at none. At the first element it returns false, and leaves
+ * `within` at -1.
+ */
+export function stepBack<C>(path: Path<C>, isInside: boolean): boolean {
   const { nodes, at, root } = path
   let level = 0
-  if (index < root.visible) {
-    seekIndex(path, index)
+  if (isInside) {
     if (path.within-- > 0) return true
-    for (level = path.depth; at[level] === 0; ) level--
+    for (level = path.depth; level >= 0 && at[level] === 0; ) level--
     if (level < 0) return false
   } else {
-    if (isEmptyTree(root)) return false
     nodes[0] = root
     at[0] = root.kids.length + root.spans.length
   }

@@ -7,6 +7,7 @@
  */
 
 import { sharedBy } from '../../core/base/memo'
+import { withShapeKept } from '../../core/base/prototype'
 import {
   type CausalContext,
   type CollectedDots,
@@ -27,7 +28,7 @@ import type { VersionVector } from '../../core/clock/version-vector'
 import type { Sorted } from '../../core/collections/sorted'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
 import type { Revivals } from './revival'
-import { makeRun, type Run, rootRun, type Side } from './run'
+import { makeRun, type Run, right, rootRun, type Side } from './run'
 import { addRun, countRuns, emptyRunIndex, type RunIndex } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { emptyTree, type Node, treeOf } from './span-tree'
@@ -97,17 +98,19 @@ class StateRecord<C extends Content> implements SequenceState<C> {
   ) {}
 }
 
-class PieceRecord<C> implements Piece<C> {
-  constructor(
-    readonly id: ReplicaId,
-    readonly counter: number,
-    readonly length: number,
-    readonly parentId: ReplicaId,
-    readonly parentCounter: number,
-    readonly side: Side,
-    readonly content: C | null,
-  ) {}
-}
+const PieceRecord = /* @__PURE__ */ withShapeKept(
+  class<C> implements Piece<C> {
+    constructor(
+      readonly id: ReplicaId,
+      readonly counter: number,
+      readonly length: number,
+      readonly parentId: ReplicaId,
+      readonly parentCounter: number,
+      readonly side: Side,
+      readonly content: C | null,
+    ) {}
+  },
+)
 
 class PendingRecord<C> implements Pending<C> {
   constructor(
@@ -164,6 +167,15 @@ export function makePiece<C>(
   content: C | null,
 ): Piece<C> {
   return new PieceRecord(id, counter, length, parentId, parentCounter, side, content)
+}
+
+/** Returns the piece that inserts the elements of a span. */
+export function pieceOf<C extends Content>(span: Span<C>, content: C | null = span.content): Piece<C> {
+  const { run, offset, length } = span
+  if (offset > 0) return makePiece(run.id, run.start + offset, length, run.id, run.start + offset - 1, right, content)
+  const parent = run.parent as Run
+  const parentCounter = parent.start + run.parentOffset
+  return makePiece(run.id, run.start, length, parent.id, parentCounter, run.side, content)
 }
 
 const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })

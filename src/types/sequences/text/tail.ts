@@ -1,21 +1,24 @@
 /**
- * The tail of a text: the last keystrokes of one writer, kept beside the tree.
+ * The tail of a text: the last edit of one writer, kept beside the tree.
  *
  * Most edits continue the one before: they type the next character, or delete the next one in the same direction. Such an edit
- * only extends the tail, with no search and no copied path. Any other edit first folds the tail into the tree.
+ * only extends the tail, with no search and no copied path. Any other edit folds the tail into the tree, and starts a new one.
  */
 import { heapPart } from '../../../core/base/heap-size'
 import { withPrototype } from '../../../core/base/prototype'
 import type { ReplicaId } from '../../../core/clock/replica-id'
-import { addDeletion, append, type Deletion, deletionOf, grow, pushDeletion } from '../delete-log'
-import { type Editor, edit, finish, insertAt, markDeleted, openWriterLog, putSpan } from '../editor'
+import { getOf, setOf } from '../../../core/clock/replica-map'
+import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
+import { edit, finish, insertAtStart, putSpan, spanBehind } from '../editor'
 import { relinked } from '../relink'
 import { right } from '../run'
+import { addRun } from '../run-index'
 import { makeSpan, type Span } from '../span'
-import { seekIndex, spanAt } from '../span-tree'
-import { insertDelta, makePiece, type SequenceState } from '../state'
+import { isEmptyTree, type Path, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
+import { insertDelta, makePiece, makeState, noWriterLog, pieceOf, type SequenceState } from '../state'
 import { type EditDelta, editDelta } from './edit-delta'
-import { type LazyState, lazyParts } from './lazy-state'
+import { builtState, type LazyState, lazyParts } from './lazy-state'
+import { wholeUnits } from './pairs'
 import { isSurrogate } from './unicode'
 
 type State = SequenceState<string>
@@ -29,37 +32,69 @@ export interface Tail extends LazyState {
   readonly next: number
   /** The index after the typed text, or of the deleted text. */
   readonly cursor: number
-  /** Characters that follow the dot before them. That one is visible, has no right child, and no tombstone follows it. */
+  /** The span that was typed first, or the visible span of `base` that holds the deleted characters. */
+  readonly span: Span<string>
+  /** All that was typed. Its last character has no right child, and no tombstone follows it. */
   readonly typed: string
   readonly deleted: Deletion | undefined
-  /** The visible span of `base` that holds the deleted characters. */
-  readonly span: Span<string> | undefined
-  /** Returns the ordinary state if it has been built. */
-  folded(): State | null
+  /** Returns the state after an edit, or undefined if the edit does not continue the tail. */
+  extended(edit: EditDelta): Tail | undefined
 }
 
 const TailRecord = /* @__PURE__ */ withPrototype(
-  class {
+  class TailRecord {
+    /** Points into `base`, at the element before the typed text or at the span of the deleted text. Null once that is folded. */
+    #path: Path<string> | null
     #folded: State | null
 
     constructor(
+      path: Path<string>,
       readonly base: State,
       readonly writer: ReplicaId,
       readonly next: number,
       readonly cursor: number,
+      readonly span: Span<string>,
       readonly typed: string,
       readonly deleted?: Deletion,
-      readonly span?: Span<string>,
     ) {
+      this.#path = path
       this.#folded = null
     }
 
-    folded(): State | null {
-      return this.#folded
+    extended({ writer, deletions, piece }: EditDelta): TailRecord | undefined {
+      const { base, next, cursor, span, deleted } = this
+      // A text that is read after each keystroke must not be folded from the start of its tail each time.
+      const path = this.#path
+      if (path === null || writer !== this.writer) return undefined
+      if (piece !== undefined) {
+        const { counter, length } = piece
+        const follows = piece.parentCounter === counter - 1 && piece.parentId === writer && piece.side === right
+        if (!follows || counter !== next || deletions.length > 0 || deleted !== undefined) return undefined
+        return new TailRecord(path, base, writer, next + length, cursor + length, span, this.typed + piece.content)
+      }
+      const deletion = deletions[0] as Deletion
+      const grown = deleted && deletions.length === 1 && deletion.length === 1 && grow(deleted, deletion)
+      const within = deletion.from - span.run.start - span.offset
+      if (!grown || within < 0 || within >= span.length || isSurrogate((span.content as string).charCodeAt(within)))
+        return undefined
+      return new TailRecord(path, base, writer, next + 1, grown.step > 0 ? cursor : cursor - 1, span, '', grown)
     }
 
     built(): State {
-      this.#folded ??= finish(folding(this as unknown as Tail, this.base, null))
+      const path = this.#path
+      if (path === null) return this.#folded as State
+      const { base, writer, span, typed, deleted } = this
+      const { run, offset } = span
+      let { runs, deletes } = getOf(base.writerLogs, writer) ?? noWriterLog()
+      const from = deleted === undefined ? path.within + 1 : deleted.from - run.start - offset
+      const to = from + (deleted?.length ?? 0)
+      if (deleted !== undefined) deletes = addDeletion(deletes, deleted)
+      else if (offset === 0) runs = addRun(runs, run)
+      const content = typed || (span.content as string).slice(from, to)
+      putSpan(path, makeSpan(run, typed ? offset : offset + from, content.length, typed !== '', content), from, to)
+      const writerLogs = setOf(base.writerLogs, writer, { runs, deletes })
+      this.#path = null
+      this.#folded = makeState(path.root, writerLogs, base.pending, base.floor, base.revivals)
       return this.#folded
     }
 
@@ -69,13 +104,14 @@ const TailRecord = /* @__PURE__ */ withPrototype(
   },
   lazyParts,
 ) as unknown as new (
+  path: Path<string>,
   base: State,
   writer: ReplicaId,
   next: number,
   cursor: number,
+  span: Span<string>,
   typed: string,
   deleted?: Deletion,
-  span?: Span<string>,
 ) => Tail
 
 const noDeletions: readonly Deletion[] = []
@@ -92,32 +128,15 @@ export function lengthOf(state: State): number {
     : state.root.visible
 }
 
-/** Folds the tail of a copy, which has lost its prototype. */
+/** Folds the tail of a copy, which has lost its prototype and its path. */
 export function withoutCopiedTail(copy: State): State {
-  return isTail(copy) ? finish(folding(copy, relinked(copy.base), null)) : copy
-}
-
-/** Returns an editor in which the tail is folded. With a token, folding and the next edit share one copied path. */
-export function textEditor(state: State, owner: object | null): Editor<string> {
-  if (!isTail(state)) return edit(state, owner)
-  const known = state.folded()
-  return known === null ? folding(state, state.base, owner) : edit(known, owner)
-}
-
-function folding({ writer, cursor, typed, deleted }: Tail, base: State, owner: object | null): Editor<string> {
-  const editor = edit(base, owner)
-  const { path } = editor
-  if (typed === '' && deleted === undefined) return editor
-  seekIndex(path, deleted === undefined ? cursor - typed.length - 1 : cursor)
-  if (deleted === undefined) {
-    const { run, offset, length } = spanAt(path)
-    putSpan(path, makeSpan(run, offset + length, typed.length, true, typed), length)
-  } else {
-    markDeleted(path, path.within, deleted.length, true)
-    openWriterLog(editor, writer)
-    editor.deletes = addDeletion(editor.deletes, deleted)
-  }
-  return editor
+  if (!isTail(copy)) return copy
+  const { writer, next, cursor, typed, deleted } = copy
+  const base = relinked(copy.base)
+  if (!deleted) return builtState(editTree(base, writer, next - typed.length, cursor - typed.length, 0, typed).state)
+  const path = pathIn(base.root, null)
+  seekIndex(path, cursor)
+  return new TailRecord(path, base, writer, next, cursor, spanAt(path), typed, deleted).built()
 }
 
 /** Returns the delta of an edit at the cursor of a tail. It is right only if `extended` accepts it. */
@@ -137,28 +156,6 @@ export function editAtCursor(
   return editDelta(writer, [deletionOf(counter, id, from + (index < cursor ? -1 : length), 1)])
 }
 
-/** Returns the state after an edit, or undefined if the edit does not continue the tail. */
-export function extended(tail: Tail, { writer, deletions, piece }: EditDelta): Tail | undefined {
-  const { base, next, cursor, deleted, span } = tail
-  if (writer !== tail.writer) return undefined
-  if (piece !== undefined) {
-    const { counter, length } = piece
-    const follows = piece.parentCounter === counter - 1 && piece.parentId === writer && piece.side === right
-    if (!follows || counter !== next || deletions.length > 0 || deleted !== undefined) return undefined
-    // A text that is read after each keystroke must not be folded from the start of its tail each time.
-    const known = tail.folded()
-    const typed = (known === null ? tail.typed : '') + piece.content
-    return new TailRecord(known ?? base, writer, next + length, cursor + length, typed)
-  }
-  const deletion = deletions[0] as Deletion
-  if (deleted === undefined || span === undefined || deletions.length > 1 || deletion.length > 1) return undefined
-  const grown = grow(deleted, deletion)
-  const within = deletion.from - span.run.start - span.offset
-  if (grown === null || within < 0 || within >= span.length || isSurrogate((span.content as string).charCodeAt(within)))
-    return undefined
-  return new TailRecord(base, writer, next + 1, grown.step > 0 ? cursor : cursor - 1, '', grown, span)
-}
-
 /** The result of an edit in the tree. */
 export interface Edited {
   readonly state: State
@@ -167,37 +164,58 @@ export interface Edited {
   readonly next: number
 }
 
-/** Replaces `count` characters with `text`, using dots from `counter` on. Starts a tail if a keystroke can continue the edit. */
+/**
+ * Replaces `count` characters with `text`, using dots from `counter` on. The range grows to whole surrogate pairs.
+ *
+ * Each span that is deleted, and then the text, becomes a tail, which the next round folds.
+ */
 export function editTree(
-  editor: Editor<string>,
+  start: State,
   writer: ReplicaId,
   counter: number,
   index: number,
   count: number,
   text: string,
 ): Edited {
-  const { path } = editor
+  let state = start
   let deletions = noDeletions as Deletion[]
   let next = counter
-  for (let rest = count; rest > 0; ) {
-    seekIndex(path, index)
+  for (let rest = count; rest > 0 || text !== ''; ) {
+    const base = builtState(state)
+    if (isEmptyTree(base.root)) return firstEdit(base, writer, counter, text)
+    const path = pathIn(base.root, null)
+    const isInside = index < base.root.visible
+    let length = 0
+    if (isInside) {
+      seekIndex(path, index)
+      const content = spanAt(path).content as string
+      length = Math.min(rest, content.length - path.within)
+      const isNearPair =
+        isSurrogate(content.charCodeAt(path.within)) ||
+        (length > 1 && isSurrogate(content.charCodeAt(path.within + length - 1)))
+      const whole = isNearPair ? wholeUnits(start, index, index + count) : undefined
+      if (whole !== undefined && (whole.from < index || whole.to > index + count))
+        return editTree(start, writer, counter, whole.from, count && whole.to - whole.from, text)
+    }
+    if (rest === 0) {
+      stepBack(path, isInside)
+      const span = spanBehind(path, writer, next, text)
+      next += text.length
+      state = new TailRecord(path, base, writer, next, index + text.length, span, text)
+      return { state, delta: editDelta(writer, deletions, pieceOf(span)), next }
+    }
     const span = spanAt(path)
-    const length = Math.min(rest, span.length - path.within)
     const deletion = deletionOf(next++, span.run.id, span.run.start + span.offset + path.within, length)
     if (rest === count) deletions = [deletion]
     else append(deletions, deletion)
-    if (count === 1 && text === '') {
-      const state = new TailRecord(finish(editor), writer, next, index, '', deletion, span)
-      return { state, delta: editDelta(writer, deletions), next }
-    }
-    markDeleted(path, path.within, length, true)
-    openWriterLog(editor, writer)
-    editor.deletes = pushDeletion(editor.deletes, deletion)
+    state = new TailRecord(path, base, writer, next, index, span, '', deletion)
     rest -= length
   }
-  if (text === '') return { state: finish(editor), delta: editDelta(writer, deletions), next }
-  const piece = insertAt(editor, writer, next, index, text)
-  next += text.length
-  const state = new TailRecord(finish(editor), writer, next, index + text.length, '')
-  return { state, delta: piece.parentCounter === 0 ? insertDelta(piece) : editDelta(writer, deletions, piece), next }
+  return { state, delta: editDelta(writer, deletions), next }
+}
+
+function firstEdit(empty: State, writer: ReplicaId, counter: number, text: string): Edited {
+  const editor = edit(empty, null)
+  const delta = insertDelta(insertAtStart(editor, writer, counter, text))
+  return { state: finish(editor), delta, next: counter + text.length }
 }

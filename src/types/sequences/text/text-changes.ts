@@ -6,7 +6,8 @@
 import { isWellFormed } from '../../../core/clock/replica-id'
 import { replacements } from '../myers'
 import { adopter, walkPair } from '../walk'
-import { cutsPair, type TextState, viewText } from './text'
+import { cutsPair } from './pairs'
+import { type TextState, viewText } from './text'
 
 /** One step over a text: it keeps, inserts or deletes characters. Counts are UTF-16 units. */
 export type TextChange = { readonly retain: number } | { readonly insert: string } | { readonly delete: number }

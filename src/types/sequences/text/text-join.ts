@@ -8,14 +8,14 @@ import { hasSeen } from '../../../core/clock/causal-context'
 import { getOf } from '../../../core/clock/replica-map'
 import { type Seen, touchesOnlyNamed } from '../../contract'
 import { type Deletion, lastDot } from '../delete-log'
-import { isFound, openWriterLog } from '../editor'
 import { joinSequences } from '../join'
 import { isWaiting } from '../pending'
-import { indexAtPath, spanAt } from '../span-tree'
-import { emptyState, type Piece, type SequenceState } from '../state'
+import { findRun } from '../run-index'
+import { indexAtPath, pathIn, seekElement, spanAt } from '../span-tree'
+import { emptyState, noWriterLog, type Piece, type SequenceState } from '../state'
 import { type EditDelta, isEdit, safeEdit } from './edit-delta'
 import { builtState } from './lazy-state'
-import { editTree, extended, isTail, textEditor } from './tail'
+import { editTree, isTail } from './tail'
 
 type State = SequenceState<string>
 
@@ -46,20 +46,22 @@ function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
     (counter <= (getOf(floor, writer) ?? 0) || hasSeen(seenByA, writer, piece?.counter ?? counter))
   )
     return undefined
-  const longer = isTail(a) ? extended(a, b) : undefined
+  const longer = isTail(a) ? a.extended(b) : undefined
   if (longer !== undefined) return longer
-  // Nodes of `a` lack this token, so `a` is intact if the lane fails.
-  const editor = textEditor(a, {})
-  const { path } = editor
-  openWriterLog(editor, writer)
+  const ours = builtState(a)
   const added = piece as Piece<string>
-  const element = first ? { id: first.id, counter: first.from } : { id: added.parentId, counter: added.parentCounter }
-  if (counter <= lastDot(editor.deletes) || !isFound(editor, element)) return undefined
+  const id = first ? first.id : added.parentId
+  const element = first ? first.from : added.parentCounter
+  const log = getOf(ours.writerLogs, writer) ?? noWriterLog()
+  const run = findRun((id === writer ? log : (getOf(ours.writerLogs, id) ?? noWriterLog())).runs, element)
+  const path = pathIn(ours.root, null)
+  if (counter <= lastDot(log.deletes) || run === undefined || !seekElement(path, run, element - run.start))
+    return undefined
   const index = indexAtPath(path) + (first === undefined && spanAt(path).isLive ? added.side : 0)
   let count = 0
   for (let i = 0; i < deletions.length; i++) count += (deletions[i] as Deletion).length
   if (index + count > path.root.visible) return undefined
-  const { state, delta } = editTree(editor, writer, counter, index, count, piece?.content ?? '')
+  const { state, delta } = editTree(ours, writer, counter, index, count, piece?.content ?? '')
   return isSameEdit(delta as EditDelta, b) ? state : undefined
 }
 
@@ -80,6 +82,7 @@ function isSameEdit(a: EditDelta, { deletions, piece }: EditDelta): boolean {
   }
   const own = a.piece
   return (
+    a.deletions.length === deletions.length &&
     own?.counter === piece?.counter &&
     own?.parentCounter === piece?.parentCounter &&
     own?.parentId === piece?.parentId &&

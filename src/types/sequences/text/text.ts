@@ -14,11 +14,10 @@ import { type Replacement, replacements } from '../myers'
 import { isWaiting } from '../pending'
 import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
-import { type Node, type Path, pathIn, seekIndex, spanAt } from '../span-tree'
 import type { SequenceState } from '../state'
 import { restoreSequence } from '../undo'
 import { asEdit, editDelta, isEdit, writeEdit } from './edit-delta'
-import { editAtCursor, editTree, extended, isTail, lengthOf, type Tail, textEditor, withoutCopiedTail } from './tail'
+import { editAtCursor, editTree, isTail, lengthOf, withoutCopiedTail } from './tail'
 import { joinTexts } from './text-join'
 import { viewText } from './text-value'
 import { isHigh, isLow, wellFormed } from './unicode'
@@ -135,6 +134,7 @@ const OpenTextRecord = /* @__PURE__ */ withPrototype(
 /** All edits share one function, so that keystrokes make the engine compile it for the rare edits too. */
 function spliceText(scope: Scope<TextState>, what: string, index: number, count: number, text: string): void {
   const state = scope.peek()
+  const tail = isTail(state) ? state : undefined
   const length = lengthOf(state)
   if (!Number.isInteger(index) || index < 0 || index > length)
     throw wrong(what, `an index from 0 to ${length}, as the text has ${length} units`, index)
@@ -146,17 +146,14 @@ function spliceText(scope: Scope<TextState>, what: string, index: number, count:
   const { writer } = scope
   const taken = count === 0 ? content.length : 1
   const counter = scope.take(taken)
-  const joins = isWaiting(isTail(state) ? state.base : state)
-  const keystroke = isTail(state) && !joins ? editAtCursor(state, writer, counter, index, count, content) : undefined
-  const longer = keystroke && extended(state as Tail, keystroke)
+  const joins = isWaiting(tail?.base ?? state)
+  const keystroke = tail && !joins ? editAtCursor(tail, writer, counter, index, count, content) : undefined
+  const longer = keystroke && tail?.extended(keystroke)
   if (longer !== undefined) {
     scope.emit(keystroke as TextState, longer)
     return
   }
-  const editor = textEditor(state, joins ? null : scope.owner())
-  const from = cutsPairIn(editor.path, index) ? index - 1 : index
-  const to = count === 0 ? from : index + count + Number(cutsPairIn(editor.path, index + count))
-  const edited = editTree(editor, writer, counter, from, to - from, content)
+  const edited = editTree(state, writer, counter, index, count, content)
   if (edited.next > counter + taken) scope.take(edited.next - counter - taken)
   scope.emit(edited.delta, joins ? undefined : edited.state)
 }
@@ -183,36 +180,6 @@ export function setText(edit: Pick<TextEdit, 'replace'>, now: string, next: stri
 
 function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `Text ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
-}
-
-/** A range made larger where its ends would cut surrogate pairs. */
-export function wholeUnits(state: TextState, from: number, to: number): { readonly from: number; readonly to: number } {
-  return { from: pairStart(state, from), to: to + Number(cutsPair(state, to)) }
-}
-
-/** The index, or one less where it would cut a surrogate pair. */
-export function pairStart(state: TextState, index: number): number {
-  return cutsPair(state, index) ? index - 1 : index
-}
-
-/** Whether an index lies between the halves of a surrogate pair. */
-export function cutsPair(state: TextState, index: number): boolean {
-  return cutsPairIn(pathIn(state.root, null), index)
-}
-
-/** Reads the unit before the index only if it must, since reading flattens the text that is being typed. */
-function cutsPairIn(path: Path<string>, index: number): boolean {
-  return index > 0 && index < path.root.visible && isLow(unitAt(path, index)) && isHigh(unitAt(path, index - 1))
-}
-
-/** The UTF-16 unit at an index. O(log n). */
-export function unitIn(root: Node<string>, index: number): number {
-  return unitAt(pathIn(root, null), index)
-}
-
-function unitAt(path: Path<string>, index: number): number {
-  seekIndex(path, index)
-  return (spanAt(path).content as string).charCodeAt(path.within)
 }
 
 // What to replace in one string to get another one, without cutting surrogate pairs.

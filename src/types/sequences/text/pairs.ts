@@ -1,0 +1,30 @@
+/**
+ * Finds the surrogate pairs of a text, which no edit may cut.
+ */
+import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
+import type { SequenceState } from '../state'
+import { isHigh, isLow } from './unicode'
+
+type State = SequenceState<string>
+
+/** A range made larger where its ends would cut surrogate pairs. */
+export function wholeUnits(state: State, from: number, to: number): { readonly from: number; readonly to: number } {
+  return { from: pairStart(state, from), to: to + Number(cutsPair(state, to)) }
+}
+
+/** The index, or one less where it would cut a surrogate pair. */
+export function pairStart(state: State, index: number): number {
+  return cutsPair(state, index) ? index - 1 : index
+}
+
+/** Whether an index lies between the halves of a surrogate pair. */
+export function cutsPair({ root }: State, index: number): boolean {
+  return index > 0 && index < root.visible && isLow(unitIn(root, index)) && isHigh(unitIn(root, index - 1))
+}
+
+/** The UTF-16 unit at an index. O(log n). */
+export function unitIn(root: Node<string>, index: number): number {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  return (spanAt(path).content as string).charCodeAt(path.within)
+}
