@@ -10,7 +10,7 @@ import { type CausalContext, emptyContext } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
 import { hlcTick, type Stamp } from '../core/clock/hlc'
 import { countReplicas, getOf, mapOfOne, setOf } from '../core/clock/replica-map'
-import { hashWriter } from '../core/codec/hash-writer'
+import { hashChange } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendMarks, type Mark, retain } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
@@ -236,10 +236,7 @@ function seal<T extends AnyCrdt>(
   const { id } = replica
   const known = getOf(replica.chains, id)
   const before = known?.[known.length - 1]
-  const writer = hashWriter(before?.hash ?? 0)
-  writer.uint(last)
-  writer.uint(stamp)
-  type.write(writer, delta)
+  const writer = hashChange(type, before?.hash ?? 0, last, stamp, delta)
   const mark: Mark = { counter: last, hash: writer.hash(), stamp }
   const marks = mapOfOne(taken.ids, before === undefined ? [mark] : [before, mark])
   const part = makeDelta<T>(true, taken, writer.ahead(), marks, stamp, delta as State<T>)

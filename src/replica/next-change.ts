@@ -11,7 +11,7 @@ import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, getOf, mapOfOne } from '../core/clock/replica-map'
 import type { ByteReader } from '../core/codec/byte-reader'
 import type { ByteWriter } from '../core/codec/byte-writer'
-import { hashWriter } from '../core/codec/hash-writer'
+import { hashChange } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import type { Mark } from './chain'
 import { type Delta, makeDelta } from './replica'
@@ -36,17 +36,9 @@ export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange |
   const isNext =
     runs.length === 2 && runs[0] === before.counter + 1 && runs[1] === mark.counter && mark.stamp > before.stamp
   // The hash of several changes does not follow from their join.
-  return isNext && hashAfter(type, before, mark.counter, mark.stamp, state).hash() === mark.hash
+  return isNext && hashChange(type, before.hash, mark.counter, mark.stamp, state).hash() === mark.hash
     ? { id, before, mark }
     : undefined
-}
-
-function hashAfter(type: AnyCrdt, before: Mark, counter: number, stamp: number, state: unknown) {
-  const hasher = hashWriter(before.hash)
-  hasher.uint(counter)
-  hasher.uint(stamp)
-  type.write(hasher, state)
-  return hasher
 }
 
 /** Writes a change. The reader knows its writer and the change before it. */
@@ -79,7 +71,7 @@ export function changeAfter<T extends AnyCrdt>(
   state: State<T>,
 ): Delta<T> {
   const seen = rangeContext(id, before.counter + 1, counter)
-  const hasher = hashAfter(type, before, counter, stamp, state)
+  const hasher = hashChange(type, before.hash, counter, stamp, state)
   const ahead = hasher.ahead()
   const own = getOf(ahead, id)
   // Most changes remove nothing that they wrote themselves.

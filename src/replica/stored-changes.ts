@@ -19,7 +19,7 @@ import {
 } from '../core/clock/causal-context'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { aheadIn, hashWriter } from '../core/codec/hash-writer'
+import { aheadIn, hashChange } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, type Mark, marksWithin } from './chain'
 import { type Delta, emptyDelta, makeDelta } from './replica'
@@ -121,11 +121,7 @@ function verifiedChanges<T extends AnyCrdt>(type: T, version: Delta<T>, missing:
     if (before.counter !== from - 1 || mark.counter !== to) return undefined
     const dots = rangeContext(id, from, to)
     const state = contentOf(type, version, dots)
-    // The same calls as in `seal` of `change.ts`.
-    const writer = hashWriter(before.hash)
-    writer.uint(to)
-    writer.uint(mark.stamp)
-    type.write(writer, state)
+    const writer = hashChange(type, before.hash, to, mark.stamp, state)
     if (writer.hash() !== mark.hash) return undefined
     const chains = { ids: [id], values: [before === start ? [mark] : [before, mark]] }
     all = merge(type, all, makeDelta<T>(true, dots, writer.ahead(), chains, mark.stamp, state))

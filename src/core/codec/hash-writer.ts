@@ -28,6 +28,21 @@ export function hashWriter(start: number): HashWriter {
   return new LanesRecord(start | 0, (start / 0x100000000) | 0) as unknown as HashWriter
 }
 
+/** Hashes a change: its predecessor's hash, its last dot, its stamp and its delta. */
+export function hashChange<S>(
+  type: { write(writer: Writer, state: S): void },
+  before: number,
+  counter: number,
+  stamp: number,
+  state: S,
+): HashWriter {
+  const writer = hashWriter(before)
+  writer.uint(counter)
+  writer.uint(stamp)
+  type.write(writer, state)
+  return writer
+}
+
 /** Returns the dots of the waiting removals in a state. O(state). */
 export function aheadIn<S>(type: { write(writer: Writer, state: S): void }, state: S): CausalContext {
   const writer = hashWriter(0)
@@ -134,7 +149,7 @@ const LanesRecord = /* @__PURE__ */ withPrototype(
 
 /** The two lanes of cyrb53 (bryc, public domain): one multiplication each for 32 bits of input. */
 function word(lanes: Lanes, bits: number): void {
-  lanes.low = Math.imul(lanes.low ^ bits, 0x9e3779b1) ^ (lanes.low >>> 15)
+  lanes.low = Math.imul(lanes.low ^ bits, -0x61c8864f) ^ (lanes.low >>> 15)
   lanes.high = Math.imul(lanes.high ^ bits, 0x5f356495) ^ (lanes.high >>> 13)
 }
 
