@@ -88,7 +88,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     values: values.map((runs, i) => ({ runs, marks: chains[i] ?? [] })),
   }
   writer.uint(delta.names ? 1 : 0)
-  writeReplicaMap(writer, past, ({ runs, marks }) => {
+  writeReplicaMap(writer, past, (_, { runs, marks }) => {
     writeRuns(writer, runs)
     let last: Mark = { counter: 0, hash: 0, stamp: 0 }
     writer.list(marks, mark =>

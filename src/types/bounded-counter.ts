@@ -109,11 +109,11 @@ export function boundedCounter(min = 0): BoundedCounter {
         mapDifferentReplicas(newer, older, (row, old = noRow) => (row.at > old.at ? row : undefined)).ids,
       ),
     write: (writer, state) =>
-      writeReplicaMap(writer, state, row => {
+      writeReplicaMap(writer, state, (_, row) => {
         writer.uint(row.at)
         writer.uint(row.granted)
         writer.uint(row.used)
-        writeReplicaMap(writer, row.given, amount => writer.uint(amount))
+        writeReplicaMap(writer, row.given, (_, amount) => writer.uint(amount))
       }),
     read(reader) {
       const state = readReplicaMap(reader, id => readRow(reader, id))

@@ -8,7 +8,7 @@
  * row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the later
  * of each.
  */
-import { invariant, show } from '../core/base/error'
+import { InvariantError, invariant, show } from '../core/base/error'
 import { hasSeen } from '../core/clock/causal-context'
 import { counterMax } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
@@ -19,6 +19,7 @@ import {
   getOf,
   joinReplicaMaps,
   mapDifferentReplicas,
+  mapOfOne,
   mapReplicas,
   type ReplicaMap,
 } from '../core/clock/replica-map'
@@ -65,11 +66,7 @@ export function counterType<Edit>(
       gap.resend
         ? mapReplicas(newer, (row, id) => rowSince(row, id, gap, getOf(older, id)))
         : mapDifferentReplicas(newer, older, (row, old, id) => rowSince(row, id, gap, old)),
-    write: (writer, state) =>
-      writeReplicaMap(writer, state, row => {
-        writeSum(writer, row.at, row.sum)
-        writeSum(writer, row.baseAt, row.baseSum)
-      }),
+    write: (writer, state) => writeReplicaMap(writer, state, writeRow),
     read: reader => readReplicaMap(reader, id => readRow(reader, id, sumMin)),
   }
 }
@@ -133,13 +130,15 @@ export function addCount(scope: Scope<CounterState>, by: number): void {
 
 /** Adds to the writer's own row, under a fresh dot. */
 export function emitCount(scope: Scope<CounterState>, by: number): void {
-  const sum = (getOf(scope.peek(), scope.writer) ?? noRow).sum + by
-  invariant(
-    Number.isSafeInteger(sum),
-    'value',
-    () => `A replica's total must be a safe integer, got ${show(sum)}. Nothing was written.`,
-  )
-  scope.emit({ ids: [scope.writer], values: [makeRow(scope.take(), sum, 0, 0)] })
+  const state = scope.peek()
+  const sum = (getOf(state, scope.writer) ?? noRow).sum + by
+  if (!Number.isSafeInteger(sum))
+    throw new InvariantError(
+      'value',
+      `A replica's total must be a safe integer, got ${show(sum)}. Nothing was written.`,
+    )
+  const delta = mapOfOne([scope.writer], makeRow(scope.take(), sum, 0, 0))
+  scope.emit(delta, joinReplicaMaps(state, delta, joinRows))
 }
 
 export const noRow: CounterRow = /* @__PURE__ */ makeRow(0, 0, 0, 0)
@@ -174,6 +173,11 @@ function rowSince(row: CounterRow, id: ReplicaId, gap: Gap, old: CounterRow = no
   const hasSum = row.at > old.at || (row.at > 0 && hasSeen(gap.claimed, id, row.at))
   const hasBase = row.baseAt > old.baseAt || (gap.resend && row.baseAt > 0)
   return hasSum || hasBase ? withBaseline(hasSum ? row : noRow, hasBase ? row : noRow) : undefined
+}
+
+function writeRow(writer: Writer, row: CounterRow): void {
+  writeSum(writer, row.at, row.sum)
+  writeSum(writer, row.baseAt, row.baseSum)
 }
 
 function writeSum(writer: Writer, at: number, sum: number): void {

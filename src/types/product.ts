@@ -43,6 +43,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
       // Most deltas touch one part: nothing is built before something differs.
       let joined: unknown[] | undefined
       for (let i = 0; i < children.length; i++) {
+        if (a[i] === bottom[i] && b[i] === bottom[i]) continue
         const part = (children[i] as AnyCrdt).join(a[i], b[i], seenByA, seenByB, owner) as unknown
         if (part === a[i]) continue
         joined ??= a.slice()
@@ -114,5 +115,6 @@ function withPart(state: ProductState, part: unknown, { i }: Position): ProductS
 }
 
 function same(a: ProductState, b: ProductState): boolean {
-  return a.every((part, i) => part === b[i])
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
 }

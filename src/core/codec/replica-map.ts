@@ -12,14 +12,14 @@ import type { Reader, Writer } from './format'
 export function writeReplicaMap<Value>(
   writer: Writer,
   map: ReplicaMap<Value>,
-  write: (value: Value, id: ReplicaId) => void,
+  write: (writer: Writer, value: Value) => void,
 ): void {
   const { ids, values } = map
   writer.beginList(ids.length)
   for (let i = 0; i < ids.length; i++) {
     writer.beginTuple()
     writer.id(ids[i] as ReplicaId)
-    write(values[i] as Value, ids[i] as ReplicaId)
+    write(writer, values[i] as Value)
     writer.end()
   }
   writer.end()
@@ -39,7 +39,7 @@ export function readReplicaMap<Value>(reader: Reader, read: (id: ReplicaId) => V
 }
 
 export function writeVector(writer: Writer, vector: VersionVector): void {
-  writeReplicaMap(writer, vector, counter => writer.uint(counter))
+  writeReplicaMap(writer, vector, (_, counter) => writer.uint(counter))
 }
 
 export function readVector(reader: Reader): VersionVector {
@@ -51,7 +51,7 @@ export function readVector(reader: Reader): VersionVector {
 }
 
 export function writeContext(writer: Writer, context: CausalContext): void {
-  writeReplicaMap(writer, context, runs => writeRuns(writer, runs))
+  writeReplicaMap(writer, context, writeRuns)
 }
 
 export function readContext(reader: Reader): CausalContext {

@@ -95,7 +95,9 @@ const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly 
 export function carries(type: AnyCrdt, state: unknown): boolean {
   if (state === type.bottom || !isStruct(type)) return false
   const parts = state as ProductState
-  return parts.length > type.children.length || type.children.some((field, i) => carries(field[1], parts[i]))
+  const { children } = type
+  for (let i = 0; i < children.length; i++) if (carries(children[i]?.[1] as AnyCrdt, parts[i])) return true
+  return parts.length > children.length
 }
 
 /** Returns the paths to all carried leaves, and with `isAll` to the declared ones too. */
