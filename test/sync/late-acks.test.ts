@@ -44,11 +44,11 @@ test('a member acknowledges what it has saved while the handshakes were under wa
 })
 
 /** A server with one client, and a function that makes some changes at intervals. That returns how far the client was behind at most. */
-function streaming() {
+function streaming(isOnlySource = true) {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
   net.start('client')
   net.step('server', { kind: 'connected', peer: 'client', role: 'client' })
-  net.step('client', { kind: 'connected', peer: 'server', role: 'server', isOnlySource: true })
+  net.step('client', { kind: 'connected', peer: 'server', role: 'server', isOnlySource })
   net.pass(100)
   const countAt = (name: string) => countDots(net.replica(name).seen)
   const stream = (count: number, gapMs: number, isLost?: (letter: Letter) => boolean) => {
@@ -64,11 +64,14 @@ function streaming() {
   return { ...net, stream, acks }
 }
 
-test('a client acknowledges steady typing every few seconds, and its end within 1.5 s', () => {
-  const net = streaming()
+test.each([
+  { whose: 'a server with an outbox', isOnlySource: true, least: 2, most: 3 },
+  { whose: 'a released server, which resends after 5 s', isOnlySource: false, least: 5, most: 8 },
+])('a client of $whose acknowledges 20 s of typing $least to $most times, and its end within 1.5 s', each => {
+  const net = streaming(each.isOnlySource)
   expect(net.stream(200, 100)).toBe(0)
-  expect(net.acks()).toBeGreaterThanOrEqual(5)
-  expect(net.acks()).toBeLessThanOrEqual(8)
+  expect(net.acks()).toBeGreaterThanOrEqual(each.least)
+  expect(net.acks()).toBeLessThanOrEqual(each.most)
   net.pass(1400)
   expect(net.state('server').peers.get('client')?.seen).toEqual(net.replica('server').seen)
   expect(net.notes('server')).not.toContain('sent again')
@@ -83,7 +86,7 @@ test('a client acknowledges a fast stream before the server has to stop it', () 
 test('a server waits for a postponed acknowledgement, but not for ever', () => {
   const net = streaming()
   const isAck = ({ message }: Letter) => message.kind === 'ack'
-  net.stream(70, 100, isAck)
+  net.stream(190, 100, isAck)
   expect(net.notes('server')).not.toContain('sent again')
   net.stream(10, 100, isAck)
   expect(net.notes('server')).toContain('sent again')

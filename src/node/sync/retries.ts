@@ -1,7 +1,7 @@
 /**
  * The `tick` timer, which sends heartbeats and resends what was not acknowledged.
  */
-import { quietMs } from './acks'
+import { plainClientFactor, quietMs } from './acks'
 import { detach, waitingSince } from './broadcast'
 import type { Receiver, Step } from './extensions'
 import { sendHandshake } from './handshake'
@@ -80,7 +80,7 @@ function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
 
 function retryDue({ options: { retryMs, ackMs, isReliable }, state: { shared } }: Step, { out, role }: Peer): number {
   // A client postpones its acknowledgement while more changes arrive.
-  const lateMs = isReliable && role === 'client' ? Math.max(0, ackMs - quietMs) : 0
+  const lateMs = isReliable && role === 'client' ? Math.max(0, plainClientFactor * ackMs - quietMs) : 0
   if (out?.isInStep === true) {
     const sinceMs = waitingSince(out, shared) ?? Number.POSITIVE_INFINITY
     return Math.max(sinceMs, Math.min(sinceMs + lateMs, shared.sentMs)) + retryMs

@@ -22,8 +22,8 @@ export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
 }
 
 function copyPeer(name: string, peer: Peer): PeerDraft {
-  const { seen, saved, heardMs, role, needsUpgrade, readsNames, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } = peer // biome-ignore format: one line
-  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } // biome-ignore format: one line
+  const { seen, saved, heardMs, role, needsUpgrade, readsNames, isOnlySource, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } = peer // biome-ignore format: one line
+  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, isOnlySource, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } // biome-ignore format: one line
 }
 
 /** Returns the stream to a session. By default, nothing was sent to it yet. */

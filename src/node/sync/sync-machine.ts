@@ -224,7 +224,7 @@ function isUnused({ type, delivery }: Settings, state: SyncState<AnyCrdt>): bool
 const silentClient: Peer = /* @__PURE__ */ Object.assign({}, unknownPeer, { role: 'client', isLost: true } as const)
 
 /** Sends a handshake, and forgets what was in flight on the previous connection. */
-function onConnected(step: Step, { peer: name, role }: EventOf<'connected'>): void {
+function onConnected(step: Step, { peer: name, role, isOnlySource = false }: EventOf<'connected'>): void {
   const { options, state } = step
   const isSilent = isUnused(options, state)
   if (isSilent && role === 'client' && !state.peers.has(name)) {
@@ -234,6 +234,7 @@ function onConnected(step: Step, { peer: name, role }: EventOf<'connected'>): vo
   const peer = editPeer(step, name)
   const { out } = peer
   peer.role = role
+  peer.isOnlySource = isOnlySource
   peer.isLost = isSilent
   if (isSilent) peer.out = undefined
   else {

@@ -36,6 +36,8 @@ export interface Peer extends PeerKnowledge {
   readonly isLost: boolean
   /** True if it reads the named form of records. */
   readonly readsNames: boolean
+  /** True if this machine only receives from it. */
+  readonly isOnlySource: boolean
   /** The time of the next acknowledgement; infinite if none is pending. */
   readonly ackDueMs: number
   /** Further changes postpone it, but not beyond this time. */
@@ -92,6 +94,7 @@ export const unknownPeer: Peer = {
   role: undefined,
   needsUpgrade: false,
   readsNames: false,
+  isOnlySource: false,
   out: undefined,
   inbox: undefined,
   helloMs: Number.NEGATIVE_INFINITY,

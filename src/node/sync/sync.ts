@@ -41,7 +41,7 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly retryMs?: number
   /**
    * The time a client may delay an acknowledgement on a reliable connection, in milliseconds. It waits at most 1,500 after the last change.
-   * Default: 4,000, or less to stay below `retryMs`.
+   * With `isOnlySource` it takes four times as long. Default: 4,000, or less to stay below `retryMs`.
    */
   readonly ackMs?: number
   /** The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024. */
