@@ -12,7 +12,7 @@ import { Strangers } from '../store/connections/pending-peers'
 import { rulesOf } from '../store/content-rules'
 import { features } from '../store/features'
 import type { RefusalCause, RoomsStatus } from '../store/observer'
-import { openWithParts } from '../store/open'
+import { codeForPeers, openWithParts } from '../store/open'
 import type { Plan } from '../store/plan'
 import { quietly, reportError, systemClock } from '../store/platform'
 import { admit } from './admission'
@@ -248,7 +248,7 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
 
 /** Opens a store on trial: a mistake in the schema shows at the start, and the first client does not wait for code. */
 async function prepare(schema: Schema, replica: string, actions: RoomServerOptions['actions']): Promise<Plan> {
-  await Promise.all([features.rules.load(), features.sending.load()])
+  await Promise.all([features.rules, ...codeForPeers].map(code => code.load()))
   const { store, context } = await openWithParts(schema, { replica, members: [replica], ...(actions && { actions }) })
   await store.close()
   return context.plan

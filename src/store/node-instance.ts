@@ -50,10 +50,12 @@ export function startInstance(
   return { name, shell, peers, disk }
 }
 
+/** A broadcast reaches all its connections before the next one starts, so all stores share this. */
+const last = /* @__PURE__ */ lastShort()
+
 function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, codecs: Codecs, own: OwnRoom): LinkSetup {
   const { options, clock, random } = host
   const { store = 'meldkit', credentials = '', connections } = options
-  const last = lastShort()
   return {
     // Two stores that by mistake have one name must not have one life, too, when they start in the same millisecond.
     self: { protocol, store, name, life: clock.wallMs() * 1024 + (random() % 1024) },

@@ -83,7 +83,7 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
 }
 
 /** The code of servers and their clients. */
-const codeForPeers: readonly Loadable[] = [
+export const codeForPeers: readonly Loadable[] = [
   features.peers,
   features.epochs,
   features.sending,

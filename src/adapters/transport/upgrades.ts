@@ -40,13 +40,15 @@ export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => v
 /** The listener of every server. What is for nobody is refused, if nobody else listens. */
 function upgrade(this: EventEmitter, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   // An error that nobody listens to would end the process, and any stranger can cause one.
-  socket.on('error', () => {})
+  socket.on('error', ignore)
   const isShared = this.listenerCount('upgrade') > 1
   const taker = takerOf(takersOf.get(this) ?? [], request, isShared)
   if (taker !== undefined) taker.take(request, socket, head)
   else if (isShared) endUnanswered(socket as Socket)
   else refuse(socket, 404)
 }
+
+function ignore(): void {}
 
 /** How long other listeners may take to answer a request. */
 const answerMs = 60_000
@@ -68,8 +70,8 @@ function takerOf(
   isShared: boolean,
 ): UpgradeTaker | undefined {
   const path = url.split('?', 1)[0] as string
-  const names = headers['sec-websocket-protocol']?.split(',') ?? []
-  const mayTakeRest = !isShared || names.some(name => name.trim() === subprotocol)
+  const names = headers['sec-websocket-protocol'] ?? ''
+  const mayTakeRest = !isShared || names.split(',').some(name => name.trim() === subprotocol)
   const above = (): readonly UpgradeTaker[] =>
     takers
       .filter(taker => taker.isPrefix && path.startsWith(`${taker.path}/`))

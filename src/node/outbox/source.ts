@@ -123,7 +123,8 @@ function hasMore(theirs: Claim, ours: Claim): boolean {
 
 /** Returns the fields that a follower does not get from this store. */
 export function lacksFor(context: StepContext, settings: ClassSettings, name: string): FieldSet {
-  return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
+  const [own, hidden] = [lacksOf(context, settings), hiddenFor(context, name)]
+  return hidden.length === 0 ? own : unite(own, fieldsOf(context, settings, hidden))
 }
 
 /** Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw being deleted. */
@@ -149,7 +150,17 @@ function verdictOn(
   const { ledger } = context.outbox[of]
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   const isEmpty = !hasDots(ours.seen)
-  const verdict = { seen: emptyContext(), ledger: emptyLedger, lacks, isEmpty, reasons: [], doubtful: emptyContext() }
+  // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
+  const none = emptyContext()
+  const verdict: Verdict = {
+    action: 'open',
+    seen: none,
+    ledger: emptyLedger,
+    lacks,
+    isEmpty,
+    reasons: [],
+    doubtful: none,
+  }
   const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) &&
@@ -176,7 +187,7 @@ function verdictOn(
     const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
     const shown = withoutHidden({ ...ledger, voids }, lacks)
     const doubtful = hiddenDoubts(context, settings[of], shown)
-    return { ...verdict, action: 'open', ledger: shown, reasons, doubtful }
+    return { ...verdict, ledger: shown, reasons, doubtful }
   }
   if (!canReset) return undefined
   // With missing dots, a difference would not do: the follower sends all that it has.
