@@ -34,6 +34,27 @@ test(
 )
 
 test(
+  'an idle disk waits for more of a burst, but not after a single change',
+  story(true, async w => {
+    const disk = w.disk()
+    const alone = await w.open(schema, { disk })
+    const isWrittenAfter = async (times: number, ms: number) => {
+      const before = disk.writtenBytes
+      for (let i = 0; i < times; i++) alone.count.change(count => count.increment())
+      await w.pass(ms)
+      return disk.writtenBytes > before
+    }
+    await w.pass(100)
+    expect(await isWrittenAfter(70, 8)).toBe(false)
+    // Later changes do not postpone the write again.
+    expect(await isWrittenAfter(70, 8)).toBe(true)
+    expect(await isWrittenAfter(1, 5)).toBe(true)
+    w.crash(alone)
+    expect((await w.open(schema, { disk })).count.value).toBe(141)
+  }),
+)
+
+test(
   'a store without peers keeps its last 10,000 changes separate, and loses none of the others',
   story(true, async w => {
     const disk = w.disk()
@@ -85,7 +106,8 @@ test.each([1000, 2000, 2500])(
       w.crash(ann)
       ann = await w.open(schema, { disk, peers: [line] })
       expect([ann.count.value, ann.status().server.pending]).toEqual([times + reloads, times + reloads])
-      await count(w, ann, 1, 1)
+      const receipt = ann.count.change(count => count.increment())
+      expect(await w.reached(receipt, 'saved')).toBe('ok')
     }
     line.latencyMs = 5
     line.heal()

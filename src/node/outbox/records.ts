@@ -123,11 +123,16 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   })
 }
 
+/** Returns true if many changes have gathered without a server, and the outbox has room for a page of them. */
+export function isOfflineBurst({ outbox }: OfNode, of: DataClass): boolean {
+  const pending = outbox.upstream === undefined ? outbox[of].follower?.outbox : undefined
+  return pending !== undefined && pending.recent.length >= earlyPageEntries && pending.pages.length < earlyPagesMax
+}
+
 /** Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once. */
 function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
   const { outbox, shown } = followerOf(context, of)
-  const { recent, pages } = outbox
-  if (recent.length >= earlyPageEntries && pages.length < earlyPagesMax && context.outbox.upstream === undefined)
+  if (isOfflineBurst(context, of))
     // The page stands for the log too, whose deltas the garbage collector would copy again and again.
     setFollower(context, of, { outbox: paged(type, outbox), shown: replicaOf(shown.id, shown, emptyDeltaLog()) })
   return followerOf(context, of).outbox

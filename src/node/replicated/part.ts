@@ -11,6 +11,7 @@ import type { NodeEffect, NodeStart, ReplicatedRequest, RequestEvent } from '../
 import type { ClassMessage, DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
+import { isOfflineBurst } from '../outbox/records'
 import type { StepContext } from '../part'
 import { versionOfPeer } from '../schema/state'
 import { timeSpan } from '../steady-clock'
@@ -24,9 +25,12 @@ import { copyFor, emptyPartial, hiddenFor, hidesAll } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
 
+/** A burst of changes gathers this much longer, since a write costs as much as dozens of changes. */
+const burstMs = 10
+
 export type ReplicatedTimer =
   | readonly ['replicated', 'compact']
-  | readonly [DataClass, 'disk' | 'aside']
+  | readonly [DataClass, 'disk' | 'burst' | 'aside']
   | readonly [DataClass, MachineName, name: string]
 
 /** Returns the effects of a step, without the messages about fields that their receiver may not read. */
@@ -135,8 +139,9 @@ export function replicatedTimerOut(context: StepContext, settings: Replicated, t
   } else if (timer[1] === 'compact') {
     context.isCompacting = false
     for (const of of classes) settings.peers().compactClass(context, settings[of], settings)
-  } else if (timer[1] === 'disk') write(context, settings[timer[0]])
-  else settings.oldStorage().mergeAside(context, settings[timer[0]])
+  } else if (timer[1] === 'aside') settings.oldStorage().mergeAside(context, settings[timer[0]])
+  else if (timer[1] === 'disk' && isOfflineBurst(context, timer[0])) setTimer(context, [timer[0], 'burst'], burstMs)
+  else write(context, settings[timer[0]])
 }
 
 function tellCopies(context: StepContext, settings: Replicated, of: DataClass, told: Told): void {
