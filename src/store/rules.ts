@@ -289,16 +289,7 @@ export function checkedGrant(given: unknown, from: string, plan: Plan, declared?
   invariant((read as unknown) !== false, 'argument', () => {
     return 'Permissions: read cannot be false. Return false to refuse the peer.'
   })
-  const grant = grantOf({
-    read,
-    history,
-    write,
-    strong,
-    actions,
-    members,
-    forward,
-    user: checkedUser(user),
-  } as Permissions)
+  const grant = grantOf(given as Permissions, checkedUser(user))
   const stored = (labels: Grant['read']): Grant['read'] =>
     labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
   return {

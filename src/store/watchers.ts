@@ -87,8 +87,7 @@ export class Watchers {
       const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
       if (listening.length === 0) continue
       const value = group.read()
-      let isNew = false
-      for (const { last } of listening) isNew ||= !Object.is(last, value)
+      const isNew = listening.some(({ last }) => !Object.is(last, value))
       group.isToldSync = isSync && isNew
       if (isNew) due.push({ value, listening })
     }

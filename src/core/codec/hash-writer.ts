@@ -149,7 +149,7 @@ const LanesRecord = /* @__PURE__ */ withPrototype(
 
 /** The two lanes of cyrb53 (bryc, public domain): one multiplication each for 32 bits of input. */
 function word(lanes: Lanes, bits: number): void {
-  lanes.low = Math.imul(lanes.low ^ bits, -0x61c8864f) ^ (lanes.low >>> 15)
+  lanes.low = Math.imul(lanes.low ^ bits, 0x9e3779b1) ^ (lanes.low >>> 15)
   lanes.high = Math.imul(lanes.high ^ bits, 0x5f356495) ^ (lanes.high >>> 13)
 }
 

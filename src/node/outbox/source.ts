@@ -123,8 +123,7 @@ function hasMore(theirs: Claim, ours: Claim): boolean {
 
 /** Returns the fields that a follower does not get from this store. */
 export function lacksFor(context: StepContext, settings: ClassSettings, name: string): FieldSet {
-  const [own, hidden] = [lacksOf(context, settings), hiddenFor(context, name)]
-  return hidden.length === 0 ? own : unite(own, fieldsOf(context, settings, hidden))
+  return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
 }
 
 /** Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw being deleted. */

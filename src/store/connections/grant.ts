@@ -36,13 +36,13 @@ export const isRefusal = (answer: unknown): answer is Refusal => (answer as Refu
 export const everything: Grant = { read: true, write: true, strong: true, members: true, forward: false }
 
 /** Fills in what was left out of permissions. The lists are copied: an application may go on with its own. */
-export function grantOf(permissions: Permissions): Grant {
+export function grantOf(permissions: Permissions, user: unknown = permissions.user): Grant {
   const { read = true, write, strong, members = false, forward = false } = permissions
   const grant = { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
-  return withOptional(grant, permissions)
+  return withOptional(grant, permissions, user)
 }
 
-const withOptional = (grant: Grant, { history, actions, user }: Permissions): Grant => ({
+const withOptional = (grant: Grant, { history, actions }: Permissions, user: unknown): Grant => ({
   ...grant,
   ...(history === false && { history }),
   ...(actions && { actions }),
@@ -118,10 +118,8 @@ function readGrant(reader: ByteReader): Grant | undefined {
   const { read, write, strong, members, forward } = value as unknown as Grant
   if (![read, write, strong].every(isFields))
     throw new DecodeError('malformed', 0, 'permissions with lists of fields', value)
-  return withOptional(
-    { read, write, strong, members: members === true, forward: forward === true },
-    value as Permissions,
-  )
+  const grant = { read, write, strong, members: members === true, forward: forward === true }
+  return withOptional(grant, value as Permissions, (value as Permissions).user)
 }
 
 const isFields = (given: unknown): boolean =>

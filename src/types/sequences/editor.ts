@@ -6,14 +6,7 @@
  */
 import type { Dot } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
-import {
-  countReplicas,
-  getOf,
-  joinReplicaMaps,
-  type ReplicaMap,
-  replicaMapOf,
-  setOf,
-} from '../../core/clock/replica-map'
+import { countReplicas, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../../core/clock/replica-map'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
 import { hangsOn, left, makeRun, type Run, right, rootRun } from './run'
 import { addRun, findRun, type RunIndex } from './run-index'
@@ -44,6 +37,7 @@ import {
   type SequenceState,
   settledState,
   type WriterLog,
+  writerLogOf,
 } from './state'
 
 /** A state in progress. */
@@ -102,8 +96,8 @@ export function openWriterLog<C extends Content>(editor: Editor<C>, id: ReplicaI
   editor.deletes = editor.writerLog.deletes
 }
 
-function lineOf<C extends Content>({ written, writerLogs }: Editor<C>, id: ReplicaId): WriterLog {
-  return written?.get(id) ?? getOf(writerLogs, id) ?? noWriterLog()
+function lineOf<C extends Content>(editor: Editor<C>, id: ReplicaId): WriterLog {
+  return editor.written?.get(id) ?? writerLogOf(editor, id)
 }
 
 /** Puts all logs that were written to back among the others. */
@@ -218,22 +212,20 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: 
   let start = path.at[path.depth] as number
   let end = start + 1
   const span = spans[start] as Span<C>
-  const before = from > 0 ? partOf(span, 0, from) : start > 0 ? (spans[--start] as Span<C>) : null
-  const after = to < span.length ? partOf(span, to, span.length) : end < spans.length ? (spans[end++] as Span<C>) : null
-  let first = before
+  let before = from > 0 ? partOf(span, 0, from) : start > 0 ? (spans[--start] as Span<C>) : null
+  let after = to < span.length ? partOf(span, to, span.length) : end < spans.length ? (spans[end++] as Span<C>) : null
   let middle = fresh
-  let last = after
   if (before !== null && continues(before, middle)) {
     middle = joined(before, middle)
-    first = null
+    before = null
   }
   if (after !== null && continues(middle, after)) {
     middle = joined(middle, after)
-    last = null
+    after = null
   }
   const gained = (fresh.isLive ? fresh.length : 0) - (span.isLive ? to - from : 0)
-  if (first === null) splice(path, start, end - start, middle, last, null, gained)
-  else splice(path, start, end - start, first, middle, last, gained)
+  if (before === null) splice(path, start, end - start, middle, after, null, gained)
+  else splice(path, start, end - start, before, middle, after, gained)
 }
 
 /**

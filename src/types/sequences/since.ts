@@ -18,7 +18,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { compareDots } from '../../core/clock/dot'
-import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
+import { countReplicas, emptyReplicaMap, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
 import { joinVersions } from '../../core/clock/version-vector'
 import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import type { Gap } from '../contract'
@@ -50,6 +50,7 @@ import {
   pieceOf,
   type SequenceState,
   type WriterLog,
+  writerLogOf,
 } from './state'
 import { collectSpan, dotsOfPieces, eachPart, unplacedIn, within } from './tombstones'
 import { adopter, walkPair } from './walk'
@@ -208,7 +209,7 @@ function unknownTo<C extends Content>(
 /** The deletions of a state whose dots are in a context. */
 function deletionsIn<C extends Content>(state: SequenceState<C>, dots: CausalContext): ReplicaMap<WriterLog> {
   return mapReplicas(dots, (runs, by) => {
-    const deletes = deleteLogWithin((getOf(state.writerLogs, by) ?? noWriterLog()).deletes, runs)
+    const deletes = deleteLogWithin(writerLogOf(state, by).deletes, runs)
     return deletes.last === null ? undefined : { runs: noWriterLog().runs, deletes }
   })
 }

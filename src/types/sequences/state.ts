@@ -22,6 +22,7 @@ import {
   eachReplica,
   emptyReplicaMap,
   everyDifferentReplica,
+  getOf,
   type ReplicaMap,
 } from '../../core/clock/replica-map'
 import type { VersionVector } from '../../core/clock/version-vector'
@@ -193,6 +194,11 @@ const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
 /** The log of a writer that did nothing. */
 export function noWriterLog(): WriterLog {
   return emptyWriterLog
+}
+
+/** Returns the log of a writer, which is empty if it did nothing. */
+export function writerLogOf({ writerLogs }: Pick<SequenceState, 'writerLogs'>, id: ReplicaId): WriterLog {
+  return getOf(writerLogs, id) ?? emptyWriterLog
 }
 
 /** Nothing pending. */

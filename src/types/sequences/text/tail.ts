@@ -7,7 +7,7 @@
 import { heapPart } from '../../../core/base/heap-size'
 import { withPrototype } from '../../../core/base/prototype'
 import type { ReplicaId } from '../../../core/clock/replica-id'
-import { getOf, setOf } from '../../../core/clock/replica-map'
+import { setOf } from '../../../core/clock/replica-map'
 import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
 import { edit, finish, insertAtStart, putSpan, spanBehind } from '../editor'
 import { relinked } from '../relink'
@@ -15,7 +15,7 @@ import { right } from '../run'
 import { addRun } from '../run-index'
 import { makeSpan, type Span } from '../span'
 import { isEmptyTree, type Path, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
-import { insertDelta, makePiece, makeState, noWriterLog, pieceOf, type SequenceState } from '../state'
+import { insertDelta, makePiece, makeState, pieceOf, type SequenceState, writerLogOf } from '../state'
 import { type EditDelta, editDelta } from './edit-delta'
 import { builtState, type LazyState, lazyParts } from './lazy-state'
 import { wholeUnits } from './pairs'
@@ -63,8 +63,8 @@ const TailRecord = /* @__PURE__ */ withPrototype(
 
     extended({ writer, deletions, piece }: EditDelta): TailRecord | undefined {
       const { base, next, cursor, span, deleted } = this
-      // A text that is read after each keystroke must not be folded from the start of its tail each time.
       const path = this.#path
+      // A folded tail ends: a text that is read after each keystroke would otherwise fold all of it again each time.
       if (path === null || writer !== this.writer) return undefined
       if (piece !== undefined) {
         const { counter, length } = piece
@@ -85,7 +85,7 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       if (path === null) return this.#folded as State
       const { base, writer, span, typed, deleted } = this
       const { run, offset } = span
-      let { runs, deletes } = getOf(base.writerLogs, writer) ?? noWriterLog()
+      let { runs, deletes } = writerLogOf(base, writer)
       const from = deleted === undefined ? path.within + 1 : deleted.from - run.start - offset
       const to = from + (deleted?.length ?? 0)
       if (deleted !== undefined) deletes = addDeletion(deletes, deleted)

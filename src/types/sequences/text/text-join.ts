@@ -12,7 +12,7 @@ import { joinSequences } from '../join'
 import { isWaiting } from '../pending'
 import { findRun } from '../run-index'
 import { indexAtPath, pathIn, seekElement, spanAt } from '../span-tree'
-import { emptyState, noWriterLog, type Piece, type SequenceState } from '../state'
+import { emptyState, type Piece, type SequenceState, writerLogOf } from '../state'
 import { type EditDelta, isEdit, safeEdit } from './edit-delta'
 import { builtState } from './lazy-state'
 import { editTree, isTail } from './tail'
@@ -52,11 +52,10 @@ function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
   const added = piece as Piece<string>
   const id = first ? first.id : added.parentId
   const element = first ? first.from : added.parentCounter
-  const log = getOf(ours.writerLogs, writer) ?? noWriterLog()
-  const run = findRun((id === writer ? log : (getOf(ours.writerLogs, id) ?? noWriterLog())).runs, element)
+  const run = findRun(writerLogOf(ours, id).runs, element)
   const path = pathIn(ours.root, null)
-  if (counter <= lastDot(log.deletes) || run === undefined || !seekElement(path, run, element - run.start))
-    return undefined
+  const isNew = counter > lastDot(writerLogOf(ours, writer).deletes)
+  if (!isNew || run === undefined || !seekElement(path, run, element - run.start)) return undefined
   const index = indexAtPath(path) + (first === undefined && spanAt(path).isLive ? added.side : 0)
   let count = 0
   for (let i = 0; i < deletions.length; i++) count += (deletions[i] as Deletion).length
