@@ -33,7 +33,7 @@ const toGuarantees = [...toDeclarations, 'node', 'guarantees']
 const toLab = [...toGuarantees, 'store', 'lab/check', 'lab/simulate']
 
 export const folders: Readonly<Record<string, Folder>> = {
-  'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [] },
+  'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [], classes: ['attached'] },
   'core/collections': { holds: 'persistent map, measured tree, shared log', mayImport: ['core/base'] },
   'core/clock': { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
   'core/codec': { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },

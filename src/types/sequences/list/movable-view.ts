@@ -4,6 +4,7 @@
  * Unlike the value of a `list` it is no Proxy, so it can be cloned.
  */
 
+import { attached } from '../../../core/base/attached'
 import { champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
@@ -31,7 +32,7 @@ export interface MovableView {
  */
 export function movableView(child: AnyCausalCrdt): MovableView {
   /** For each state, itself or its nearest ancestor whose value was read. */
-  const nearest = new WeakMap<MovableListState, Shown>()
+  const nearest = attached<MovableListState, Shown>()
   return {
     view(state) {
       const last = nearest.get(state)
@@ -45,7 +46,7 @@ export function movableView(child: AnyCausalCrdt): MovableView {
     },
     link(older, newer) {
       const last = nearest.get(older)
-      if (last !== undefined && !nearest.has(newer)) nearest.set(newer, last)
+      if (last !== undefined && nearest.get(newer) === undefined) nearest.set(newer, last)
     },
   }
 }
