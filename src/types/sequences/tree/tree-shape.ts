@@ -4,6 +4,7 @@
  * It is computed from the moves and cached by the state's identity. It is never part of a state. A derived state remembers its
  * origin, so only the difference between the two is computed.
  */
+import { attached } from '../../../core/base/attached'
 import { type BTree, bTree, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect, bTreeItems } from '../../../core/collections/b-tree-search'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
@@ -32,8 +33,8 @@ export interface Shape {
   readonly log: MoveLog | null
   readonly placed: Placed
   readonly children: Children
-  /** The shape from which it was computed, as far as that is of use to views. */
-  readonly from: object | null
+  /** The view of the nearest earlier version that was read. Its own view replaces that, or each version would keep all earlier ones. */
+  seen: object | null
 }
 
 /** The shapes of states, and how they come about. */
@@ -75,34 +76,29 @@ export function shows({ placed }: Pick<Shape, 'placed'>, node: NodeId): boolean 
   return champGet(placed, node) !== undefined && isShown(placed, node)
 }
 
-/**
- * The shapes of one descriptor's states.
- *
- * @param seenOf what a view has of a shape, to be handed on to the next one.
- */
-export function makeShapes(replay: Replay, seenOf: (shape: Shape) => object | null): Shapes {
-  const known = new WeakMap<TreeState, Shape>()
-  const origins = new WeakMap<TreeState, Shape>()
-  const none = emptyChamp<NodeId, TreeSlot>()
-  const nothing: Shape = { state: none, log: null, placed: emptyChamp(), children: emptyChamp(), from: null }
+/** Creates the cache of one descriptor's shapes. */
+export function makeShapes(replay: Replay): Shapes {
+  /** For each state, its own shape, or that of its nearest ancestor that has one. */
+  const nearest = attached<TreeState, Shape>()
+  const empty: Shape = { state: emptyChamp(), log: null, placed: emptyChamp(), children: emptyChamp(), seen: null }
   return {
     of(state) {
-      const hit = known.get(state)
-      if (hit !== undefined) return hit
-      const shape = derive(state, origins.get(state) ?? nothing, replay, seenOf)
-      known.set(state, shape)
-      origins.delete(state)
+      const base = nearest.get(state) ?? empty
+      if (base.state === state) return base
+      const shape = derive(state, base, replay)
+      nearest.set(state, shape)
       return shape
     },
     link(older, newer) {
-      if (older === newer || known.has(newer)) return
-      const origin = known.get(older) ?? origins.get(older)
-      if (origin !== undefined) origins.set(newer, origin)
+      const origin = nearest.get(older)
+      // All types share the empty map.
+      if (origin !== undefined && newer !== empty.state && nearest.get(newer)?.state !== newer)
+        nearest.set(newer, origin)
     },
   }
 }
 
-function derive(state: TreeState, base: Shape, replay: Replay, seenOf: (shape: Shape) => object | null): Shape {
+function derive(state: TreeState, base: Shape, replay: Replay): Shape {
   const gone: Op[] = []
   const come: Op[] = []
   eachDifference(base.state, state, (node, old, now) =>
@@ -111,7 +107,7 @@ function derive(state: TreeState, base: Shape, replay: Replay, seenOf: (shape: S
   const log = replay(base.log, gone, come)
   const placed = placedBy(log)
   const children = log === base.log ? base.children : rearranged(base.children, base.placed, placed)
-  return { state, log, placed, children, from: seenOf(base) ?? base.from }
+  return { state, log, placed, children, seen: base.seen }
 }
 
 /** Who stands below whom, where nodes stand elsewhere than before. */

@@ -57,10 +57,9 @@ export function makeView(
   child: AnyCausalCrdt | null,
   replay: Replay,
 ): { readonly shapes: Shapes; readonly view: (state: TreeState) => TreeView<unknown> } {
-  const seen = new WeakMap<Shape, Seen>()
   // Versions that do not stem from each other find equal nodes here.
   const made = new WeakMap<Op, TreeNode<unknown>>()
-  const shapes = makeShapes(replay, shape => seen.get(shape) ?? null)
+  const shapes = makeShapes(replay)
   const contentOf = (state: TreeState, node: NodeId): unknown => {
     const slot = champGet(state, node)
     return child === null ? null : slot === undefined ? child.bottom : slot[1]
@@ -74,8 +73,7 @@ export function makeView(
     made.set(op, node)
     return node
   }
-  const look = (shape: Shape): Seen => {
-    const last = shape.from as Seen | null
+  const look = (shape: Shape, last: Seen | null): Seen => {
     const { state, placed } = shape
     const owner = {}
     let nodes: Nodes = last?.nodes ?? emptyChamp()
@@ -97,14 +95,15 @@ export function makeView(
     shapes,
     view(state) {
       const shape = shapes.of(state)
-      const found = seen.get(shape) ?? look(shape)
-      seen.set(shape, found)
+      const last = shape.seen as Seen | null
+      const found = last?.state === state ? last : look(shape, last)
+      shape.seen = found
       return found.view
     },
   }
 }
 
-/** A view holds no shape: that holds the view before, and so on. */
+/** A function of its own, so that `get` does not keep the previous view alive. */
 function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[]): TreeView<unknown> {
   const get = (id: NodeId) => (shows({ placed }, id) ? champGet(nodes, id) : undefined)
   // Not one of the parts that are compared, copied and shown as JSON.
