@@ -2,6 +2,7 @@
  * Links the view of a record to the fields that it carries, so that `reconcile` can transfer what the view does not show.
  */
 
+import { OnObject } from '../core/base/attached'
 import type { CarriedField } from './carried'
 
 /** What a view of a record stands for, besides its properties. */
@@ -13,10 +14,7 @@ export interface ViewSource {
 
 // Every view of a record gets a link. A private field is as invisible as a WeakMap entry, and much cheaper.
 const Link = /* @__PURE__ */ (() => {
-  function target(view: object): object {
-    return view
-  }
-  return class extends (target as unknown as new (view: object) => object) {
+  return class extends OnObject {
     readonly #source: ViewSource
     constructor(view: object, source: ViewSource) {
       super(view)

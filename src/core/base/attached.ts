@@ -11,12 +11,16 @@ export interface Attached<Key extends object, Value> {
   set(key: Key, value: Value): void
 }
 
-const Holder = /* @__PURE__ */ (() => {
-  // A constructor that returns its argument lets a subclass add private fields to any object.
-  function target(key: object): object {
-    return key
+/** A base class whose constructor returns its argument, so that a subclass adds its private fields to that object. */
+export class OnObject {
+  constructor(target: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: this is the purpose of the class
+    return target
   }
-  return class Holder extends (target as unknown as new (key: object) => object) {
+}
+
+const Holder = /* @__PURE__ */ (() => {
+  return class Holder extends OnObject {
     readonly #cache: object
     #value: unknown
     constructor(key: object, cache: object) {

@@ -5,7 +5,7 @@
 import type { Runs } from '../../core/clock/causal-context'
 import { counterMax } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf, type ReplicaMap, sortedReplicaMap } from '../../core/clock/replica-map'
+import { type ReplicaMap, sortedReplicaMap } from '../../core/clock/replica-map'
 import { unzigzag } from '../../core/codec/byte-format'
 import type { Reader } from '../../core/codec/format'
 import { packer } from '../../core/codec/pack'
@@ -15,7 +15,7 @@ import { comparePositions, left, makeRun, type Run, right, rootRun, runLengthMax
 import { runIndexOf } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { type Node, treeOf } from './span-tree'
-import { noWriterLog, type WriterLog } from './state'
+import { noWriterLog, type WriterLog, writerLogOf } from './state'
 
 /** A tree with the runs in it. */
 export interface ReadTree<C> {
@@ -69,7 +69,7 @@ export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>
       if (comparePositions(a.run, a.offset + a.length - 1, b.run, b.offset) >= 0)
         reader.refuse('elements in their order', i)
     }
-  const inserted = (by: ReplicaId): Runs => insertedBy((getOf(writerLogs, by) ?? noWriterLog()).runs, lengthsOf())
+  const inserted = (by: ReplicaId): Runs => insertedBy(writerLogOf({ writerLogs }, by).runs, lengthsOf())
   return { root: treeOf(spans), writerLogs, inserted }
 }
 
