@@ -99,8 +99,6 @@ async function credentialsFor(
 
 /** Writes what has gathered, until nothing is left or the disk does not take it. */
 export async function saved({ shell, disk }: NodeInstance): Promise<void> {
-  do {
-    shell.write()
-    await disk.writing
-  } while (!disk.isIdle())
+  // The node is asked again after each write, since queued messages may have reached it meanwhile.
+  for (shell.write(); !disk.isIdle(); shell.write()) await disk.writing
 }

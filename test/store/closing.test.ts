@@ -126,3 +126,40 @@ test('nothing is said when all is saved, and without a storage', async () => {
     expect(errors).toEqual([])
   }
 })
+
+test('a change that arrives during the last write is saved too', async () => {
+  const turns = async (count: number) => {
+    for (let i = 0; i < count; i++) await new Promise(setImmediate)
+  }
+  let arrived = 0
+  for (let delay = 0; delay < 6; delay++)
+    for (const order of ['change first', 'close first']) {
+      const disk = memoryStorage('disk')
+      const storage: StoreOptions['storage'] = {
+        label: disk.label,
+        async open() {
+          const session = await disk.open()
+          if (!('records' in session)) return session
+          return { ...session, write: changes => turns(10).then(() => session.write(changes)) }
+        },
+      }
+      const hub = inProcessHub()
+      const sync = { ...quick, batchMs: 0 }
+      const laptop = await open(schema, { replica: 'laptop', peers: [hub.transport('laptop')], sync })
+      const { store, errors } = await watched({ storage, peers: [hub.transport('phone')], sync })
+      await laptop.tags.change(tags => tags.add('old')).reached('saved')
+      await until(() => store.tags.value.has('old') && store.status().data.tags?.isSaved === true)
+      store.cart.change(cart => cart.add('milk'))
+      const change = () => {
+        laptop.tags.change(tags => tags.add('new'))
+        return laptop.close()
+      }
+      const [first, second] = order === 'change first' ? [change, store.close] : [store.close, change]
+      await Promise.all([first(), turns(delay).then(second)])
+      const next = await open(schema, { storage: disk })
+      expect([errors, next.tags.value, next.cart.value]).toEqual([[], store.tags.value, store.cart.value])
+      if (next.tags.value.has('new')) arrived++
+      await next.close()
+    }
+  expect(arrived).toBeGreaterThan(0)
+})
