@@ -160,7 +160,8 @@ export function retain(id: ReplicaId, marks: readonly Mark[], runs: Runs): reado
     }
     kept.push(mark)
   }
-  return kept
+  // `push` has left room for 16 more.
+  return kept.slice()
 }
 
 function unite(a: readonly Mark[], b: readonly Mark[]): readonly Mark[] {

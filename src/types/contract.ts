@@ -102,6 +102,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   at?(state: State, seen: CausalContext, isExact: boolean): State
   /** True if `at` is exact for every change in the state, so that no separate log of deltas is needed. */
   remembersAll?(state: State): boolean
+  /** True if `since` with {@link Gap.selects} returns exactly the claimed changes of a state that remembers all. @internal */
+  readonly selects?: boolean
   /** Returns the state without the history that only `at` needs. It must not change the view. */
   withoutHistory?(state: State): State
 

@@ -4,17 +4,20 @@ import {
   type AnyCrdt,
   branch,
   change,
+  changesSince,
   compact,
   type Delta,
   diff,
   type Edit,
   emptyDelta,
+  list,
   merge,
   type Replica,
   record,
   redo,
   replica,
   richText,
+  struct,
   text,
   undo,
   undoHistory,
@@ -156,5 +159,23 @@ describe('an undo and a redo of a replacement', () => {
       return version
     }
     expectFlat(n => takingBack(deleted(n)), { size: 260, times: 4, warmUps: 4 })
+  })
+})
+
+test('the changes that a peer lacks are found by their dots, also after an undo', () => {
+  const Page = struct({ body: text(), tags: list<number>() })
+  expectFlat(size => {
+    const old = made(Page, ({ body, tags }) => {
+      for (let i = 0; i < 10 * size; i++) {
+        body.insert((i * 7919) % (body.length + 1), 'xy')
+        body.delete((i * 31) % body.length)
+        tags.insert((i * 7919) % (tags.length + 1), i)
+      }
+    })
+    const [next] = change(Page, old, ({ body, tags }) => void [body.replace(3, 2, 'new'), tags.delete(3)])
+    const undone = undo(Page, next, record(Page, undoHistory(Page), old, next)).replica
+    const { kind, delta } = changesSince(Page, undone, old.seen)
+    expect([kind, view(Page, merge(Page, old, delta)).body]).toEqual(['delta', view(Page, undone).body])
+    return () => changesSince(Page, undone, old.seen)
   })
 })

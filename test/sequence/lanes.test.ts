@@ -3,11 +3,13 @@
 import {
   type AnyCrdt,
   change,
+  changesSince,
   compact,
   type Delta,
   decode,
   decodeNext,
   deltaStream,
+  diff,
   encode,
   encodeNext,
   merge,
@@ -39,10 +41,11 @@ const Fast = text()
 const ordinary = (state: TextState): TextState =>
   state === Fast.bottom ? state : makeState(state.root, state.writerLogs, state.pending, state.floor, state.revivals)
 
-/** Uses the general join, writer and reader, and never continues a tail. */
+/** Uses the general join, writer and reader, never continues a tail, and finds a peer's missing changes from a past state. */
 const Plain: Text = {
   ...Fast,
   ...(sequenceParts(textContent) as Text),
+  selects: false,
   edit: scope =>
     Fast.edit({
       ...scope,
@@ -60,15 +63,23 @@ const Plain: Text = {
 
 const typed = ['a', 'b', 'c', 'd', 'e', 'f', 'word', 'é', '😀', 'x'.repeat(70)]
 
-/** Returns a writer who mostly goes on at the cursor. */
-function typist(roll: Dice): (length: number) => (edit: TextEdit) => void {
+const padding = '.'.repeat(300)
+
+/** Only a long text of several spans gets a tail. */
+const pad = (edit: TextEdit, index: number): void => {
+  edit.insert(index, padding.slice(100))
+  edit.insert(index, padding.slice(200))
+}
+
+/** Returns a writer who mostly goes on at the cursor, from the index `start` on. */
+function typist(roll: Dice, start: number): (length: number) => (edit: TextEdit) => void {
   let [cursor, habit] = [0, 0]
   return length => {
     if (roll(5) === 0) habit = roll(8)
     if (roll(8) === 0 || cursor > length) cursor = roll(length + 1)
-    const [at, inserted] = [cursor, typed[roll(typed.length)]!]
-    const count = Math.min(length - at, 1 + roll(roll(6) === 0 ? 90 : 6))
-    if (habit === 0 && at > 0) {
+    const [at, inserted] = [start + cursor, typed[roll(typed.length)]!]
+    const count = Math.min(length - cursor, 1 + roll(roll(6) === 0 ? 90 : 6))
+    if (habit === 0 && cursor > 0) {
       cursor--
       return edit => edit.delete(at - 1)
     }
@@ -88,9 +99,12 @@ function typist(roll: Dice): (length: number) => (edit: TextEdit) => void {
 /** Runs a random history of three writers, and returns all that can be observed, and what the lanes did. */
 function history(type: Text, seed: number) {
   const roll = diceFrom(seed)
+  // The writers work before the padding, behind it, or without it.
+  const isPadded = seed % 5 > 0
+  const [first] = change(type, replica(type, 'first'), edit => void (isPadded && pad(edit, 0)))
   const writers = ['a', 'b', 'c'].map(id => ({
-    now: replica(type, id),
-    next: typist(roll),
+    now: replica(type, id, first),
+    next: typist(roll, isPadded && seed % 2 === 0 ? padding.length : 0),
     inbox: [] as Delta<Text>[],
   }))
   const observed: string[] = []
@@ -104,7 +118,7 @@ function history(type: Text, seed: number) {
     // Reading the value would fold the tail.
     let length = 0
     change(type, before, edit => {
-      length = edit.length
+      length = Math.max(0, edit.length - (isPadded ? padding.length : 0))
     })
     const made = [change(type, before, one.next(length))]
     const after = made[0]![0]
@@ -134,6 +148,9 @@ function history(type: Text, seed: number) {
       if (look === 3) observed.push(encode(type, other.now).join())
       if (look === 4) other.now = deepFreeze({ ...other.now })
       if (look === 5) other.now = structuredClone(other.now)
+      if (look === 6) observed.push(encode(type, diff(type, one.now, other.now)).join())
+      if (look === 7 || look === 8)
+        observed.push(encode(type, changesSince(type, one.now, other.now.seen).delta).join())
     }
   }
   for (const { now, inbox } of writers) {
@@ -203,21 +220,35 @@ describe('the lanes of a text', () => {
   })
 
   test('a delta and a version with a tail can be copied by JSON', () => {
-    let [now, delta] = change(Fast, replica(Fast, 'a'), edit => edit.insert(0, 'green'))
+    let [now, delta] = change(Fast, replica(Fast, 'a'), edit => {
+      edit.insert(0, 'green')
+      pad(edit, 5)
+    })
     const reader = merge(Fast, replica(Fast, 'b'), delta)
     ;[now, delta] = change(Fast, now, edit => edit.insert(5, ' tea'))
     expect([isTail(now.state), isEdit(delta.state)]).toEqual([true, true])
-    expect(view(Fast, JSON.parse(JSON.stringify(now)))).toBe('green tea')
-    expect(view(Fast, merge(Fast, reader, JSON.parse(JSON.stringify(delta))))).toBe('green tea')
+    expect(view(Fast, JSON.parse(JSON.stringify(now)))).toBe(`green tea${padding}`)
+    expect(view(Fast, merge(Fast, reader, JSON.parse(JSON.stringify(delta))))).toBe(`green tea${padding}`)
   })
 })
 
 test('versions that share the path of one tail can be read in any order', () => {
   const Note = text()
-  const versions = [change(Note, replica(Note, 'ann'), note => note.insert(0, 'green tea'))[0]]
+  const versions = [change(Note, replica(Note, 'ann'), note => void [pad(note, 0), note.insert(0, 'green tea')])[0]]
   const edit = (recipe: (note: TextEdit) => void) => versions.push(change(Note, versions.at(-1)!, recipe)[0])
   for (const [at, letter] of [...'ish'].entries()) edit(note => note.insert(5 + at, letter))
   for (const at of [3, 2, 1]) edit(note => note.delete(at))
+  expect(versions.every(({ state }) => isTail(state))).toBe(true)
   const values = ['green tea', 'greeni tea', 'greenis tea', 'greenish tea', 'grenish tea', 'grnish tea', 'gnish tea']
-  for (const at of [5, 2, 6, 1, 4, 3, 0]) expect(view(Note, versions[at]!)).toBe(values[at])
+  for (const at of [5, 2, 6, 1, 4, 3, 0]) expect(view(Note, versions[at]!)).toBe(values[at] + padding)
+})
+
+test.each([
+  ['is short', false, (note: TextEdit) => [note.insert(0, 'tea'), note.insert(0, 'green ')]],
+  ['has one span', false, (note: TextEdit) => note.insert(0, padding)],
+  ['was read', true, (note: TextEdit) => pad(note, 0)],
+])('an edit of a text that %s leaves no tail, which would keep the old tree alive', (_, reads, fill) => {
+  const [before] = change(Fast, replica(Fast, 'ann'), note => void fill(note))
+  if (reads) view(Fast, before)
+  expect(isTail(change(Fast, before, note => note.insert(note.length, '!'))[0].state)).toBe(false)
 })

@@ -17,6 +17,7 @@ export interface RunIndex {
 }
 
 const chunkSize = 512
+const copiedMax = 19
 const none: RunIndex = { full: [], tail: [], length: 0 }
 
 /** The index without runs. */
@@ -67,11 +68,10 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
   if (last === undefined) return { full, tail: [run], length: 1 }
   if (last.start < run.start) {
     if (length === chunkSize) return { full: [...full, tail], tail: [run], length: 1 }
-    // Somebody else has added to this version, or froze it: go on alone.
-    const isOurs = tail.length === length && !Object.isFrozen(tail)
-    const runs = isOurs ? (tail as Run[]) : tail.slice(0, length)
-    runs.push(run)
-    return { full, tail: runs, length: length + 1 }
+    // A short chunk is copied, since `push` reserves room for 16 more. So is one that another version has extended or frozen.
+    if (length < copiedMax || tail.length > length || Object.isFrozen(tail))
+      return { full, tail: tail.toSpliced(length, Infinity, run), length: length + 1 }
+    return { full, tail, length: (tail as Run[]).push(run) }
   }
   if ((tail[0] as Run).start <= run.start || full.length === 0) {
     const runs = inserted(tail.slice(0, length), run)

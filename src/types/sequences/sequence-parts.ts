@@ -35,7 +35,7 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
     since: (newer, older, gap) => sequenceSince(newer, older, gap, rules),
     withoutHistory: sequenceWithoutHistory,
     // What replicated data held is not kept.
-    ...(rules === null ? { at: sequenceAt, remembersAll } : {}),
+    ...(rules === null ? { at: sequenceAt, remembersAll, selects: true } : {}),
     write: (writer, state) => writeSequence(writer, state, content),
     read: reader => readSequence(reader, content),
   }

@@ -1,7 +1,8 @@
 /**
  * What a reader of one version lacks of another, as a delta; and what a compaction may drop.
  *
- * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots.
+ * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots. With `Gap.selects`
+ * there is only one version, and the elements are found by their dots too.
  */
 
 import {
@@ -39,6 +40,7 @@ import {
   revocationIn,
   unsharedRevivals,
 } from './revival'
+import { revivalsAt } from './revive'
 import { type Content, partOf, type Span } from './span'
 import { emptyTree, spanAt } from './span-tree'
 import {
@@ -63,7 +65,8 @@ export function sequenceSince<C extends Content>(
   rules: ElementRules<C> | null,
 ): SequenceState<C> {
   const { claimed, resend } = gap
-  if (newer === older && !resend) return emptyState()
+  const selects = gap.selects && rules === null
+  if (newer === older && !resend && !selects) return emptyState()
   // Who claims all that there is sends all that there is; what elements hold may tell removals that then are seen.
   if (
     rules === null &&
@@ -89,32 +92,39 @@ export function sequenceSince<C extends Content>(
     })
   }
   const children = rules?.patchesSince(newer, older, gap)
-  walkPair(
-    newer,
-    older,
-    adopter(newer.writerLogs),
-    {
-      onlyA(span, from, to) {
-        tell(span, from, to)
-        // What the reader holds pending it may show.
-        if (!span.isLive && span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
-        children?.placed(span, from, null, 0, to - from)
+  if (selects) {
+    const editor = edit(newer, null)
+    const { path } = editor
+    eachDotRange(claimed, (id, from, to) =>
+      eachPart(editor, id, from, to, length => tell(spanAt(path), path.within, path.within + length)),
+    )
+  } else
+    walkPair(
+      newer,
+      older,
+      adopter(newer.writerLogs),
+      {
+        onlyA(span, from, to) {
+          tell(span, from, to)
+          // What the reader holds pending it may show.
+          if (!span.isLive && span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
+          children?.placed(span, from, null, 0, to - from)
+        },
+        onlyB(span, from, to) {
+          absent = collectSpan(absent, span, from, to)
+          children?.unplaced(span, from, to)
+        },
+        both(a, from, b, bFrom, length) {
+          if (resend) tell(a, from, from + length)
+          if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
+            // A raised floor empties elements by itself, but only those whose deletion the reader has.
+            for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
+          }
+          if (b.isLive) children?.placed(a, from, b, bFrom, length)
+        },
       },
-      onlyB(span, from, to) {
-        absent = collectSpan(absent, span, from, to)
-        children?.unplaced(span, from, to)
-      },
-      both(a, from, b, bFrom, length) {
-        if (resend) tell(a, from, from + length)
-        if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
-          // A raised floor empties elements by itself, but only those whose deletion the reader has.
-          for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
-        }
-        if (b.isLive) children?.placed(a, from, b, bFrom, length)
-      },
-    },
-    !resend,
-  )
+      !resend,
+    )
   if (newer.pending.pieces.length > 0)
     eachDotRange(claimed, (id, from, to) => {
       for (const piece of itemsOf(newer.pending.pieces, overlapping(id, from, to)))
@@ -141,22 +151,23 @@ export function sequenceSince<C extends Content>(
   const floor = isRaised ? newer.floor : emptyReplicaMap<number>()
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
+  const held = selects ? revivalsAt(newer, gap.seenByOlder) : older.revivals
   // A reader with more history than `older` lacks endings. Without them, the floor would make its deleted elements show.
-  const revivals = revivalsSince(newer, older, gap, rules, resend || isRaised)
+  const revivals = revivalsSince(newer, held, gap, rules, resend || isRaised)
   return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }
 
 /** The revivals that say something new to a reader, with what it lacks of their children. */
 function revivalsSince<C extends Content>(
   { revivals, floor }: SequenceState<C>,
-  older: SequenceState<C>,
+  older: Revivals<C>,
   gap: Gap,
   rules: ElementRules<C> | null,
   repeatsEndings: boolean,
 ): Revivals<C> {
   const lacking: Revival<C>[] = []
-  for (const revival of repeatsEndings ? revivals : unsharedRevivals(revivals, older.revivals))
-    eachStretchOf(older.revivals, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
+  for (const revival of repeatsEndings ? revivals : unsharedRevivals(revivals, older))
+    eachStretchOf(older, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
       if (known === revival && !repeatsEndings) return
       // A reader with more history than `older` may still show the child of an ended revocation.
       const repeats =

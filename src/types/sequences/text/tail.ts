@@ -14,11 +14,12 @@ import { relinked } from '../relink'
 import { right } from '../run'
 import { addRun } from '../run-index'
 import { makeSpan, type Span } from '../span'
-import { isEmptyTree, type Path, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
-import { insertDelta, makePiece, makeState, pieceOf, type SequenceState, writerLogOf } from '../state'
+import { isEmptyTree, type Node, type Path, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
+import { insertDelta, makePiece, makeState, type Piece, pieceOf, type SequenceState, writerLogOf } from '../state'
 import { type EditDelta, editDelta } from './edit-delta'
 import { builtState, type LazyState, lazyParts } from './lazy-state'
 import { wholeUnits } from './pairs'
+import { wasRead } from './text-value'
 import { isSurrogate } from './unicode'
 
 type State = SequenceState<string>
@@ -90,7 +91,8 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       const to = from + (deleted?.length ?? 0)
       if (deleted !== undefined) deletes = addDeletion(deletes, deleted)
       else if (offset === 0) runs = addRun(runs, run)
-      const content = typed || (span.content as string).slice(from, to)
+      // Reading a unit makes one string of the chain of keystrokes, which takes 32 bytes for each.
+      const content = typed.charCodeAt(0) >= 0 ? typed : (span.content as string).slice(from, to)
       putSpan(path, makeSpan(run, typed ? offset : offset + from, content.length, typed !== '', content), from, to)
       const writerLogs = setOf(base.writerLogs, writer, { runs, deletes })
       this.#path = null
@@ -179,6 +181,7 @@ export function editTree(
 ): Edited {
   let state = start
   let deletions = noDeletions as Deletion[]
+  let piece: Piece<string> | undefined
   let next = counter
   for (let rest = count; rest > 0 || text !== ''; ) {
     const base = builtState(state)
@@ -202,7 +205,8 @@ export function editTree(
       const span = spanBehind(path, writer, next, text)
       next += text.length
       state = new TailRecord(path, base, writer, next, index + text.length, span, text)
-      return { state, delta: editDelta(writer, deletions, pieceOf(span)), next }
+      piece = pieceOf(span)
+      break
     }
     const span = spanAt(path)
     const deletion = deletionOf(next++, span.run.id, span.run.start + span.offset + path.within, length)
@@ -211,7 +215,16 @@ export function editTree(
     state = new TailRecord(path, base, writer, next, index, span, '', deletion)
     rest -= length
   }
-  return { state, delta: editDelta(writer, deletions), next }
+  if (!gainsByTail(builtState(start).root)) state = builtState(state)
+  return { state, delta: editDelta(writer, deletions, piece), next }
+}
+
+/**
+ * A tail keeps the tree before it alive, also once it is folded. That would add half to a short text, and double the string of a
+ * text of one span. A text that is being read gains nothing, since each read folds its tail.
+ */
+function gainsByTail(root: Node<string>): boolean {
+  return root.visible > 255 && root.spans.length !== 1 && !wasRead(root)
 }
 
 function firstEdit(empty: State, writer: ReplicaId, counter: number, text: string): Edited {

@@ -20,6 +20,9 @@ export function viewText({ root }: SequenceState<string>): string {
   return known ?? (repaired.get(root) as string)
 }
 
+/** Returns true if the text of a tree has been read. */
+export const wasRead = (root: Node<string>): boolean => texts.has(root)
+
 /** `whole` is the text of the node, if its parent has computed it. */
 function textBelow(node: Node<string>, whole?: string): string | undefined {
   const known = texts.get(node)
