@@ -9,12 +9,15 @@ import { byDepth } from '../support/depth'
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const names = ['west', 'central', 'east'] as const as unknown as readonly ReplicaId[]
 
+/** The other names are in no order, like those that stores generate. */
+const nameOf = (writer: number): ReplicaId => names[writer] ?? (`v${(writer ** 3 * 7919) % 100_003}` as ReplicaId)
+
 /** Inserts by turns: whose turn it is, and where, as a share of the length. */
 function inserted(turns: readonly (readonly [writer: number, share: number])[]): readonly Position[] {
   const row: Position[] = []
   turns.forEach(([writer, share], i) => {
     const index = Math.round(share * row.length)
-    const fresh = positionBetween(row[index - 1] ?? [], row[index], names[writer] as ReplicaId, i + 1)
+    const fresh = positionBetween(row[index - 1] ?? [], row[index], nameOf(writer), i + 1)
     row.splice(index, 0, fresh)
   })
   return row
@@ -45,6 +48,10 @@ describe('positions stay short', () => {
       expect(longest(Array.from({ length: 999 }, (_, i) => [i % 3, end]))).toBeLessThanOrEqual(4)
   })
 
+  test('where a thousand writers append or prepend one each', () => {
+    for (const end of [0, 1]) expect(longest(Array.from({ length: 1000 }, (_, i) => [i, end]))).toBeLessThan(25)
+  })
+
   test('where one writer does both', () => {
     expect(longest(Array.from({ length: 999 }, (_, i) => [0, i % 2]))).toBeLessThanOrEqual(2)
   })
@@ -53,6 +60,32 @@ describe('positions stay short', () => {
     const places = fc.sample(fc.tuple(fc.nat(2), share), { seed: 1, numRuns: byDepth(200, 1000, 1000) })
     expect(longest(places)).toBeLessThan(40)
   })
+})
+
+test('rows keep their place and do not interleave among long positions of many writers', () => {
+  const place = fc.oneof(fc.constantFrom(0, 0.5, 1), share)
+  const turns = fc.array(fc.tuple(fc.nat(30), fc.constantFrom(0, 0.5, 1)), { minLength: 30, maxLength: 90 })
+  const row = fc.tuple(fc.nat(40), fc.array(fc.constantFrom(0, 0.5, 1), { minLength: 1, maxLength: 4 }))
+  const rows = fc.uniqueArray(row, { minLength: 4, selector: ([writer]) => writer })
+  fc.assert(
+    fc.property(turns, fc.nat(3), place, rows, (turns, vacant, at, rows) => {
+      const all = inserted(turns)
+      expect(all.toSorted(comparePositions)).toEqual(all)
+      const old = all.filter((_, i) => vacant === 0 || i % (vacant + 1) > 0)
+      const index = Math.round(at * old.length)
+      const made = rows.map(([writer, places]) => {
+        const own = [old[index - 1] ?? [], old[index]]
+        places.forEach((place, i) => {
+          const to = 1 + Math.round(place * i)
+          own.splice(to, 0, positionBetween(own[to - 1]!, own[to], nameOf(writer), 100 + i))
+        })
+        return own.slice(1, -1) as Position[]
+      })
+      const together = made.toSorted(([a], [b]) => comparePositions(a!, b!)).flat()
+      expect([...made.flat(), ...old].sort(comparePositions)).toEqual(old.toSpliced(index, 0, ...together))
+    }),
+    { seed, numRuns: byDepth(300, 3000, 30_000) },
+  )
 })
 
 const Rows = tree()

@@ -50,6 +50,12 @@ export function comparePositions(a: Position, b: Position): number {
 }
 
 /**
+ * From this depth on, a new chain starts beside another one if the order of their ids allows it. Otherwise each writer that
+ * appends would add a step to all later positions, and each page load is a writer.
+ */
+const nestedMax = 6
+
+/**
  * A fresh position between two neighbours. O(steps).
  *
  * @param before the left neighbour; the empty path for none.
@@ -68,7 +74,10 @@ export function positionBetween(
   const from = common < of.length && isSameChain(of[common], other[common]) ? common + 1 : common
   for (let k = from; k < of.length; k++) {
     const step = of[k] as Step
-    if (step.id === id && step.isLeft === isLeft) return [...of.slice(0, k), makeStep(id, step.start, isLeft, counter)]
+    const isOwn = step.id === id
+    const passes = k > common && k >= nestedMax && id < step.id === isLeft
+    if (step.isLeft === isLeft && (isOwn || passes))
+      return [...of.slice(0, k), makeStep(id, isOwn ? step.start : counter, isLeft, counter)]
   }
   return [...of, makeStep(id, counter, isLeft, counter)]
 }
@@ -88,12 +97,13 @@ export function positionBehind(
   return fits ? close : positionBetween(before, after, id, counter)
 }
 
-/** Whether the later of two neighbours hangs right of the earlier one, or stands further on in a chain that grows right. */
+/** Whether the later of two neighbours hangs right of the earlier one, stands further on in a chain that grows right, or has passed one. */
 function hangsRight(before: Position, after: Position): boolean {
   const common = sharedSteps(before, after)
   const step = after[common]
   if (step === undefined || step.isLeft) return false
-  return common === before.length || isSameChain(before[common], step)
+  const ours = before[common]
+  return ours === undefined || isSameChain(ours, step) || (common >= nestedMax && !ours.isLeft)
 }
 
 /** How many steps, from the first on, are the same. */
