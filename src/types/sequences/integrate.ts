@@ -7,8 +7,8 @@
 import { addNewRun, type Editor, putSpan, runsOf } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
 import { findRun } from './run-index'
-import { appended, type Content, makeSpan, type Span, spanLengthMax } from './span'
-import { isEmptyTree, nextSpan, type Path, seekBefore, seekElement, spanAt, splice, treeOf } from './span-tree'
+import { type Content, makeSpan, type Span, spanLengthMax } from './span'
+import { isEmptyTree, nextSpan, type Path, seekBefore, seekElement, spanAt, treeOf } from './span-tree'
 import { makePiece, type Piece } from './state'
 
 /** Places the elements of a piece that are not placed yet; false when their parent is missing. O(log n · log depth). */
@@ -78,21 +78,7 @@ function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: numbe
     break
   }
   if (skip === 0 && offset > 0 && !hasParent(path, cut, run, offset - 1, right)) return false
-  const rest = partOfPiece(piece, skip, piece.length)
-  const span = spanAt(path)
-  const goesOn =
-    cut === span.length &&
-    span.run === run &&
-    span.offset + span.length === offset + skip &&
-    span.isLive &&
-    rest.content !== null &&
-    span.content !== null &&
-    (typeof span.content === 'string' || span.length + rest.length <= spanLengthMax)
-  if (goesOn) {
-    const content = appended(span.content as C, rest.content as C)
-    const grown = makeSpan(run, span.offset, span.length + rest.length, true, content)
-    splice(path, path.at[path.depth] as number, 1, grown, null, null, rest.length)
-  } else putSpan(path, spanOf(run, offset + skip, rest), cut)
+  putSpan(path, spanOf(run, offset + skip, partOfPiece(piece, skip, piece.length)), cut)
   return true
 }
 

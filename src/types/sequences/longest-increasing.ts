@@ -4,6 +4,7 @@
  * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Left out: ties,
  * as all numbers differ.
  */
+import { countLeading } from '../../core/collections/search'
 
 /** Which of the numbers, by their places, make a longest increasing subsequence. O(n log n). */
 export function longestIncreasing(numbers: readonly number[]): ReadonlySet<number> {
@@ -11,13 +12,7 @@ export function longestIncreasing(numbers: readonly number[]): ReadonlySet<numbe
   const ends: number[] = []
   const before: number[] = []
   numbers.forEach((number, place) => {
-    let low = 0
-    let high = ends.length
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((numbers[ends[middle] as number] as number) < number) low = middle + 1
-      else high = middle
-    }
+    const low = countLeading(ends, end => (numbers[end] as number) < number)
     before.push(low === 0 ? -1 : (ends[low - 1] as number))
     ends[low] = place
   })

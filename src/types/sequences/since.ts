@@ -6,7 +6,6 @@
  */
 
 import {
-  addRange,
   type CausalContext,
   type CollectedDots,
   contextLeq,
@@ -15,7 +14,6 @@ import {
   emptyContext,
   hasSeen,
   joinContexts,
-  rangeContext,
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { compareDots } from '../../core/clock/dot'
@@ -27,7 +25,6 @@ import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
 import { deleteLogWithin } from './delete-log'
 import { unseenParts } from './drop'
-import { edit } from './editor'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
 import { eachRange, overlapping } from './pending'
@@ -42,7 +39,7 @@ import {
 } from './revival'
 import { revivalsAt } from './revive'
 import { type Content, partOf, type Span } from './span'
-import { emptyTree, spanAt } from './span-tree'
+import { emptyTree } from './span-tree'
 import {
   emptyState,
   makePending,
@@ -54,7 +51,7 @@ import {
   type WriterLog,
   writerLogOf,
 } from './state'
-import { collectSpan, dotsOfPieces, eachPart, unplacedIn, within } from './tombstones'
+import { collectSpan, dotsOfPieces, visitPlaced, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
 /** The part of `newer` that a reader who holds `older` lacks. O(d log n) for what they share. */
@@ -92,13 +89,8 @@ export function sequenceSince<C extends Content>(
     })
   }
   const children = rules?.patchesSince(newer, older, gap)
-  if (selects) {
-    const editor = edit(newer, null)
-    const { path } = editor
-    eachDotRange(claimed, (id, from, to) =>
-      eachPart(editor, id, from, to, length => tell(spanAt(path), path.within, path.within + length)),
-    )
-  } else
+  if (selects) visitPlaced(newer, claimed, tell)
+  else
     walkPair(
       newer,
       older,
@@ -139,7 +131,7 @@ export function sequenceSince<C extends Content>(
   // What waits for its parent at the reader is not in its tree.
   if (newer.floor.ids.length > 0) {
     const waiting = dotsOfPieces(unsharedItems(newer.pending.pieces, older.pending.pieces))
-    dropped = joinContexts(dropped, unplacedIn(newer, waiting))
+    dropped = joinContexts(dropped, visitPlaced(newer, waiting))
   }
   dropped = subtractContexts(dropped, subtractContexts(dropped, gap.seenByNewer))
   // What is pending there has no place, and is not dropped.
@@ -196,25 +188,12 @@ function unknownTo<C extends Content>(
   isBare: boolean,
 ): CausalContext {
   if (countReplicas(removed) === 0) return removed
-  const editor = edit(older, null)
   const seen = subtractContexts(seenByOlder, dotsOfPieces(older.pending.pieces))
-  let left = emptyContext()
-  eachDotRange(removed, (id, low, high) =>
-    eachPart(
-      editor,
-      id,
-      low,
-      high,
-      (length, counter) => {
-        const { isLive, content } = spanAt(editor.path)
-        if (!isBare || isLive || content !== null) left = addRange(left, id, counter, counter + length - 1)
-      },
-      (from, to) => {
-        left = joinContexts(left, subtractContexts(rangeContext(id, from, to), seen))
-      },
-    ),
-  )
-  return left
+  let held: CollectedDots
+  const unplaced = visitPlaced(older, removed, (span, from, to) => {
+    if (!isBare || span.isLive || span.content !== null) held = collectSpan(held, span, from, to)
+  })
+  return joinContexts(contextOfDots(held), subtractContexts(unplaced, seen))
 }
 
 /** The deletions of a state whose dots are in a context. */

@@ -128,9 +128,14 @@ export function collectSpan(
   return collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
 }
 
-/** Those of some elements that have no place in the tree of a state. */
-export function unplacedIn<C extends Content>(state: SequenceState<C>, elements: CausalContext): CausalContext {
+/** Visits those of some elements that are in the tree, as the part of a span from `from` up to `to`. Returns the others. */
+export function visitPlaced<C extends Content>(
+  state: SequenceState<C>,
+  elements: CausalContext,
+  visit?: (span: Span<C>, from: number, to: number) => void,
+): CausalContext {
   const editor = edit(state, null)
+  const { path } = editor
   let dots: CollectedDots
   eachDotRange(elements, (id, low, high) =>
     eachPart(
@@ -138,7 +143,7 @@ export function unplacedIn<C extends Content>(state: SequenceState<C>, elements:
       id,
       low,
       high,
-      () => undefined,
+      length => visit?.(spanAt(path), path.within, path.within + length),
       (from, to) => {
         dots = collectDot(dots, id, from, to)
       },

@@ -10,7 +10,7 @@ import { eachRange } from './pending'
 import { type Content, partOf, type Span } from './span'
 import { eachSpan, spanAt } from './span-tree'
 import { insertDelta, type SequenceState } from './state'
-import { unplacedIn, within } from './tombstones'
+import { visitPlaced, within } from './tombstones'
 
 /** What undo needs of elements that hold replicated data. `dot` is an element of the change, `now` its present name. */
 export interface ChildUndo<C> {
@@ -44,7 +44,7 @@ export function copyAbsent<C extends Content>(
   children: ChildUndo<C> | undefined,
 ): Copy[] {
   const copies: Copy[] = []
-  const absent = unplacedIn(scope.peek(), elements)
+  const absent = visitPlaced(scope.peek(), elements)
   if (absent.ids.length === 0) return copies
   let passed: Span<C>[] = []
   let left: Dot | undefined

@@ -11,6 +11,7 @@ import type { AnyCrdt, FacetsOf, KeyOf, Scope } from '../../contract'
 import { reconcilePart, refuse } from '../../plain'
 import { copyState } from '../../record-fields'
 import { hiddenIn } from '../../view-source'
+import { longestIncreasing } from '../longest-increasing'
 import { replacements } from '../myers'
 import type { Node } from '../span-tree'
 import { dotAtIndex } from '../span-tree'
@@ -149,26 +150,10 @@ function labelOf(item: unknown, keyOf: KeyOf): Label {
 /** A longest row of items that are on both sides in the same order. O(n log n). */
 function ascending(ofOld: readonly Label[], ofNext: readonly Label[]): Pair[] {
   const places = new Map(ofOld.map(({ by }, i) => [by, i]))
-  /** The pairs that end the best rows of each length, and what comes before each. */
-  const ends: Row[] = []
-  ofNext.forEach(({ by }, j) => {
+  const pairs = ofNext.flatMap(({ by }, j): Pair[] => {
     const i = by === undefined ? undefined : places.get(by)
-    if (i === undefined) return
-    let low = 0
-    let high = ends.length
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((ends[middle] as Row).pair[0] < i) low = middle + 1
-      else high = middle
-    }
-    ends[low] = { pair: [i, j], before: ends[low - 1] }
+    return i === undefined ? [] : [[i, j]]
   })
-  const row: Pair[] = []
-  for (let end = ends.at(-1); end !== undefined; end = end.before) row.push(end.pair)
-  return row.reverse()
-}
-
-interface Row {
-  readonly pair: Pair
-  readonly before: Row | undefined
+  const kept = longestIncreasing(pairs.map(([i]) => i))
+  return pairs.filter((_, place) => kept.has(place))
 }
