@@ -55,12 +55,12 @@ test('a map that was read has no spare room behind the write of each key', () =>
   })
   const bytes = encode(Rows, rows)
   decode(Rows, bytes)
-  // The median, because code that the engine compiles or discards meanwhile also counts as heap.
+  // Several copies and a median, because code that the engine compiles or discards meanwhile moves the heap by up to 300 KB.
   const copies: unknown[] = []
   const sizes = [0, 1, 2].map(() => {
     const before = heapUsed()
-    copies.push(decode(Rows, bytes))
-    return (heapUsed() - before) / rows.state.size
+    for (let i = 0; i < 5; i++) copies.push(decode(Rows, bytes))
+    return (heapUsed() - before) / 5 / rows.state.size
   })
   expect(sizes.sort((a, b) => a - b)[1]).toBeLessThan(240)
 })

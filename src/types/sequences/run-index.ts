@@ -28,7 +28,14 @@ export function emptyRunIndex(): RunIndex {
 /** The run with the largest start of at most `counter`, or undefined. O(log n). */
 export function findRun({ full, tail, length }: RunIndex, counter: number): Run | undefined {
   if (length > 0 && (tail[0] as Run).start <= counter) return tail[place(tail, length, counter) - 1]
-  const chunk = full[countLeading(full, runs => (runs[0] as Run).start <= counter) - 1]
+  let low = 0
+  let high = full.length
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (((full[middle] as readonly Run[])[0] as Run).start <= counter) low = middle + 1
+    else high = middle
+  }
+  const chunk = full[low - 1]
   return chunk?.[place(chunk, chunk.length, counter) - 1]
 }
 
