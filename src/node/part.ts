@@ -64,8 +64,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   followUp?(context: StepContext & State): boolean
   afterEvent?(context: StepContext & State, before: NodeState): void
 
-  /** Returns true if a step has stored another value under a key. */
-  hasChanged?(before: Partial<State>, after: State, key: string): boolean
+  /** Returns the keys under which a step has stored another value. It skips what the two states share. */
+  changedKeys?(before: Partial<State>, after: State): readonly string[]
   /** The memory that its data takes, for `limits.storeBytesMax`. */
   bytes?(state: State): number
   /** The requests that give its data to the node that replaces this one. */

@@ -280,9 +280,10 @@ function followChanges(context: StoreContext, listener: (fields: readonly string
   const read = (): readonly string[] => {
     const [before, now] = [last, context.state()]
     const parts = context.currentNode().shell.parts()
+    const keys = parts.flatMap(part => part.changedKeys?.(before, now) ?? [])
     const changed = shownFields([
       ...local.filter(({ of, at }) => partOf(before, of, at) !== partOf(now, of, at)),
-      ...agreed.filter(({ key }) => parts.some(part => part.hasChanged?.(before, now, key))),
+      ...agreed.filter(({ key }) => keys.includes(key)),
     ])
     last = now
     if (changed.length > 0) fields = changed.map(({ label }) => label)

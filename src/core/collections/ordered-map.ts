@@ -5,6 +5,7 @@
  */
 import { withPrototype } from '../base/prototype'
 import { type Champ, champDelete, champGet, champUpdate, emptyChamp } from './champ'
+import { eachDifference } from './champ-diff'
 
 /** One version of the map. */
 export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
@@ -20,6 +21,15 @@ export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
 /** The map without entries. */
 export function orderedMap<Value>(): OrderedMap<Value> {
   return empty as unknown as OrderedMap<Value>
+}
+
+/** Visits the names whose values differ. O(d log n) for versions with d differences. */
+export function eachChange<Value>(
+  before: OrderedMap<Value>,
+  after: OrderedMap<Value>,
+  visit: (name: string, before: Value | undefined, after: Value | undefined) => void,
+): void {
+  eachDifference((before as unknown as Fields).byName, (after as unknown as Fields).byName, visit as never)
 }
 
 interface Fields {

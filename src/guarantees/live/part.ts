@@ -119,9 +119,9 @@ export function livePart(
       }
     },
     afterEvent(context, before) {
-      for (const [key, watch] of context.live)
-        if (context.parts.some(part => part.hasChanged?.(before, context, key)))
-          notify(context, key, watch, watch.peers)
+      if (context.live.size === 0) return
+      const changed = context.parts.flatMap(part => part.changedKeys?.(before, context) ?? [])
+      for (const [key, watch] of context.live) if (changed.includes(key)) notify(context, key, watch, watch.peers)
     },
     resume: ({ live }) =>
       [...live].flatMap(([key, { fields }]) => fields.map(field => ({ kind: 'watch', key, field }) as const)),

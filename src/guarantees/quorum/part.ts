@@ -4,7 +4,8 @@
 
 import { invariant, show } from '../../core/base/error'
 import { failed } from '../../core/base/outcome'
-import { champGet } from '../../core/collections/champ'
+import { champGet, emptyChamp } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
 import { note } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeOptions } from '../../node/node-state'
@@ -98,8 +99,11 @@ export function quorumPart(
         beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
       },
     },
-    hasChanged: ({ quorum }, after, key) =>
-      (quorum && champGet(quorum.replica.copies, key)) !== champGet(after.quorum.replica.copies, key),
+    changedKeys({ quorum }, after) {
+      const keys: string[] = []
+      eachDifference(quorum?.replica.copies ?? emptyChamp(), after.quorum.replica.copies, key => keys.push(`${key}`))
+      return keys
+    },
     bytes: ({ quorum }) => sizeOfPart(quorum.replica.copies),
   }
 }

@@ -37,7 +37,8 @@ function sendFirst(context: RecoveryContext, peers: Iterable<string>, report: Re
 /** Numbers a step that has changed data. A read stores only ballots, which a room does not even save. */
 export function numberChanges(context: RecoveryContext, before: NodeState, keys: readonly string[]): void {
   if (context.voting.token === before.voting.token) return
-  if (keys.some(key => context.parts.some(part => part.hasChanged?.(before, context, key)))) saveNext(context, [])
+  const changed = context.parts.flatMap(part => part.changedKeys?.(before, context) ?? [])
+  if (changed.some(key => keys.includes(key))) saveNext(context, [])
 }
 
 /** Sends the last saved mark, or the loss, to the clients that this step addresses and that lack it. */

@@ -3,7 +3,7 @@
  */
 
 import { invariant, show } from '../../core/base/error'
-import { orderedMap } from '../../core/collections/ordered-map'
+import { eachChange, orderedMap } from '../../core/collections/ordered-map'
 import { votingWith } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
@@ -36,7 +36,7 @@ import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
 import { leaveRows, lookAtRows, receiveRowsAsk } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
-import type { Ended, StrongContext, StrongSettings, WithStrong } from './state'
+import type { Ended, StrongAcceptor, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
 
 type StrongTimer =
@@ -126,9 +126,13 @@ export function agreedPart(
     },
     followUp: context => followUp(context, settings),
     afterEvent: (context, before) => shortenSent(context, settings, before as Partial<WithStrong>),
-    hasChanged(before, after, key) {
-      const [old, now] = [before, after].map(({ strong }) => strong?.acceptors.get(key)?.value?.value)
-      return old !== now && changedData(old, now).length > 0
+    changedKeys(before, after) {
+      const keys: string[] = []
+      eachChange(before.strong?.acceptors ?? orderedMap<StrongAcceptor>(), after.strong.acceptors, (key, ...both) => {
+        const [old, now] = both.map(acceptor => acceptor?.value?.value)
+        if (old !== now && changedData(old, now).length > 0) keys.push(key)
+      })
+      return keys
     },
     bytes({ strong }) {
       let bytes = 0
