@@ -4,7 +4,7 @@
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { getOf } from '../../core/clock/replica-map'
-import type { Delta, Replica } from '../../replica/replica'
+import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
 import type { DataClass } from '../node-message'
@@ -164,6 +164,9 @@ export function raiseContacted(context: StepContext, contacted: Contacted): bool
 /** Returns the name of a store or writer without its incarnation, and without the suffix of a waiting tab. */
 export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(#\d+)?$/, '')
 
+/** A new page stands for the log too, whose deltas the garbage collector would copy again and again. */
+export const withoutLog = (shown: Replica<AnyCrdt>): Replica<AnyCrdt> => replicaOf(shown.id, shown, emptyDeltaLog())
+
 /** Appends a local change to the outbox. `shown` has it already. */
 export function addChange(
   context: StepContext,
@@ -178,10 +181,11 @@ export function addChange(
   // A new writer has listed nothing yet.
   const saw = !getOf(noted, shown.id) ? dots : dots === noted ? emptyContext() : subtractContexts(dots, noted)
   const entry = { delta, undoes: undoes && commonDots(undoes, dots), isVoid: false, saw }
-  const outbox = withEntry(type, before, entry, (context.outbox.upstream === undefined ? 1 : 8) * pageEntries)
+  const isOffline = context.outbox.upstream === undefined
+  const outbox = withEntry(type, before, entry, (isOffline ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   const follower = copyFollower(context, of)
-  follower.shown = shown
+  follower.shown = isOffline && outbox.recent.length === 0 ? withoutLog(shown) : shown
   follower.outbox = outbox
   follower.hasPending = true
   follower.noted = outbox.dots

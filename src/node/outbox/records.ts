@@ -11,7 +11,6 @@ import { DecodeError } from '../../core/codec/decode-error'
 import { readContext, writeContext } from '../../core/codec/replica-map'
 import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
-import { emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { NodeStart } from '../node-event'
@@ -30,6 +29,7 @@ import {
   setOutbox,
   setServers,
   shownOf,
+  withoutLog,
 } from './context'
 import { decodeEntries, encodeEntries } from './entry'
 import { hasDots, readLedger, writeLedger } from './ledger'
@@ -132,9 +132,7 @@ export function isOfflineBurst({ outbox }: OfNode, of: DataClass): boolean {
 /** Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once. */
 function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
   const { outbox, shown } = followerOf(context, of)
-  if (isOfflineBurst(context, of))
-    // The page stands for the log too, whose deltas the garbage collector would copy again and again.
-    setFollower(context, of, { outbox: paged(type, outbox), shown: replicaOf(shown.id, shown, emptyDeltaLog()) })
+  if (isOfflineBurst(context, of)) setFollower(context, of, { outbox: paged(type, outbox), shown: withoutLog(shown) })
   return followerOf(context, of).outbox
 }
 
