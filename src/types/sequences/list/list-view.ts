@@ -1,6 +1,7 @@
 /**
  * What a list shows: a readonly array that is made in O(1), see `lazy-array.ts`.
  */
+import { attached } from '../../../core/base/attached'
 import { memoByIdentity } from '../../../core/base/memo'
 import { lazyArray } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
@@ -32,13 +33,18 @@ export function listView(
   itemOf: (held: unknown) => unknown,
   itemsOf: (held: Items) => Items,
 ): (root: Node<Items>) => Items {
-  return memoByIdentity((root: Node<Items>) =>
-    lazyArray<unknown>({
+  const views = attached<Node<Items>, Items>()
+  return root => {
+    const known = views.get(root)
+    if (known !== undefined) return known
+    const view = lazyArray<unknown>({
       length: root.visible,
       at: index => itemOf(heldAtIndex(root, index)),
       chunks: visit => eachLiveSpan(root, ({ content }) => visit(itemsOf(content as Items))),
-    }),
-  )
+    })
+    views.set(root, view)
+    return view
+  }
 }
 
 /** The view maker of lists of one child type. Items are those of the children's views, so what did not change stays `===`. */
