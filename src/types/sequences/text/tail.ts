@@ -92,7 +92,7 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       if (deleted !== undefined) deletes = addDeletion(deletes, deleted)
       else if (offset === 0) runs = addRun(runs, run)
       // Reading a unit makes one string of the chain of keystrokes, which takes 32 bytes for each.
-      const content = typed.charCodeAt(0) >= 0 ? typed : (span.content as string).slice(from, to)
+      const content = typed && typed.charCodeAt(0) >= 0 ? typed : (span.content as string).slice(from, to)
       putSpan(path, makeSpan(run, typed ? offset : offset + from, content.length, typed !== '', content), from, to)
       const writerLogs = setOf(base.writerLogs, writer, { runs, deletes })
       this.#path = null
