@@ -58,13 +58,13 @@ interface Row {
 
 const rows: readonly Row[] = [
   { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 9300, goal: 3500 },
-  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_900 },
+  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_865 },
   { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_700 },
   { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_950, goal: 8000 },
   { what: 'all types, all verbs', names: [...types, ...verbs], budget: 25_300 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_950 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_910 },
   { what: 'text, essential verbs', names: ['text', ...essential], budget: 38_750 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_750 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_735 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],

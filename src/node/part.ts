@@ -124,3 +124,12 @@ export interface Gained {
   /** Undefined if the news is that the class has unknown fields. */
   readonly delta: Delta<AnyCrdt> | undefined
 }
+
+/** Returns the keys under which any of the parts has stored another value between two states. */
+export function keysChangedIn(
+  parts: readonly Part[],
+  before: NodeState,
+  after: NodeState | StepContext,
+): readonly string[] {
+  return parts.flatMap(part => part.changedKeys?.(before, after) ?? [])
+}

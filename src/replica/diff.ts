@@ -21,13 +21,10 @@ import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica 
 // decompositions.
 /** Returns the smallest delta that has the same effect on `older` as merging `newer`. */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
-  return deltaBetween(type, newer, older, false)
-}
-
-function deltaBetween<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>, selects: boolean): Delta<T> {
   const claimed = claim(newer.seen, older.seen)
   if (countReplicas(claimed) === 0) return emptyDelta(type)
   const resend = !contextsDisjoint(claimed, older.seen)
+  const selects = newer.state === older.state && findsByDots(type, newer.state)
   const gap = { claimed, resend, selects, seenByNewer: newer.seen, seenByOlder: older.seen }
   const state = type.since(newer.state, older.state, gap) as State<T>
   const chains = marksWithin(newer.chains, older.chains, claimed)
@@ -52,13 +49,9 @@ export function loggedChanges<T extends AnyCrdt>(
   if (countReplicas(missing) === 0) return { kind: 'delta', delta }
   for (const entry of log) if (!contextsDisjoint(entry.seen, missing)) delta = merge(type, delta, entry)
   if (contextLeq(missing, delta.seen)) return { kind: 'delta', delta }
-  const known = subtractContexts(replica.seen, missing)
-  // A past state costs the whole document, so types that find changes by their dots do without it.
-  const selects = type.selects === true && type.remembersAll?.(replica.state) === true
-  const past = selects ? replica.state : stateAt(type, replica.state, known)
-  if (past === undefined) return { kind: 'state', delta: deltaOf(replica) }
-  const older = makeDelta<T>(false, known, emptyContext(), emptyChains(), 0, past as State<T>)
-  return { kind: 'delta', delta: deltaBetween(type, replica, older, selects) }
+  const older = versionAt(type, replica, subtractContexts(replica.seen, missing))
+  if (older !== undefined) return { kind: 'delta', delta: diff(type, replica, older) }
+  return { kind: 'state', delta: deltaOf(replica) }
 }
 
 /**
@@ -78,10 +71,17 @@ function claim(newer: CausalContext, older: CausalContext): CausalContext {
   })
 }
 
-/** Returns the state of a replica that has seen just these dots, or undefined if the type has no history that far back. */
-function stateAt(type: AnyCrdt, state: unknown, seen: CausalContext): unknown {
+/** Returns true if `since` finds the changes of a state by their dots, and needs no past state. */
+function findsByDots(type: AnyCrdt, state: unknown): boolean {
+  return type.selects === true && type.remembersAll?.(state) === true
+}
+
+/** Returns what `diff` needs of a replica that has seen just these dots, or undefined if the type has no history that far back. */
+function versionAt<T extends AnyCrdt>(type: T, { state }: Delta<T>, seen: CausalContext): Delta<T> | undefined {
+  if (type.at === undefined) return undefined
   try {
-    return type.at?.(state, seen, true)
+    const past = findsByDots(type, state) ? state : type.at(state, seen, true)
+    return makeDelta<T>(false, seen, emptyContext(), emptyChains(), 0, past as State<T>)
   } catch (error) {
     if (error instanceof InvariantError && error.code === 'history') return undefined
     throw error

@@ -168,3 +168,8 @@ export function logDelta<Delta>(log: DeltaLog<Delta>, delta: Delta): DeltaLog<De
 export function* loggedDeltas<Delta>(log: DeltaLog<Delta>): Iterable<Delta> {
   for (const list of [log.young, log.old]) for (let link = list; link !== null; link = link.next) yield link.delta
 }
+
+/** Returns the same version with an empty log, which frees the logged deltas. */
+export function withoutLog<T extends AnyCrdt>(replica: Replica<T>): Replica<T> {
+  return replicaOf(replica.id, replica, emptyDeltaLog())
+}

@@ -9,6 +9,7 @@ import type { RecoveryRequest } from '../guarantees/recovery/part'
 import type { Schema } from '../guarantees/schema'
 import type { NodeState } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
+import { keysChangedIn } from '../node/part'
 import type { Connection, ConnectionHandlers, RecordChange, Storage, Transport, TransportHost } from '../store/adapter'
 import type { Permissions } from '../store/connections/grant'
 import type { StoreContext } from '../store/context'
@@ -280,7 +281,7 @@ function followChanges(context: StoreContext, listener: (fields: readonly string
   const read = (): readonly string[] => {
     const [before, now] = [last, context.state()]
     const parts = context.currentNode().shell.parts()
-    const keys = parts.flatMap(part => part.changedKeys?.(before, now) ?? [])
+    const keys = keysChangedIn(parts, before, now)
     const changed = shownFields([
       ...local.filter(({ of, at }) => partOf(before, of, at) !== partOf(now, of, at)),
       ...agreed.filter(({ key }) => keys.includes(key)),

@@ -12,6 +12,7 @@ import { reply, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
 import type { MessageCodec, Part, StepContext } from '../../node/part'
+import { keysChangedIn } from '../../node/part'
 import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import { readText, writeText } from '../../node/wire/blobs'
 import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues, type WithLastValues } from './last-values'
@@ -120,7 +121,7 @@ export function livePart(
     },
     afterEvent(context, before) {
       if (context.live.size === 0) return
-      const changed = context.parts.flatMap(part => part.changedKeys?.(before, context) ?? [])
+      const changed = keysChangedIn(context.parts, before, context)
       for (const [key, watch] of context.live) if (changed.includes(key)) notify(context, key, watch, watch.peers)
     },
     resume: ({ live }) =>

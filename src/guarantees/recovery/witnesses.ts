@@ -11,6 +11,7 @@ import { isAlone, votersOf } from '../../node/members'
 import type { NodeEffect } from '../../node/node-event'
 import type { AskName, NodeMessage } from '../../node/node-message'
 import type { NodeOptions, NodeState } from '../../node/node-state'
+import { keysChangedIn } from '../../node/part'
 import { fieldsIn } from '../../node/replicated/partial-state'
 import { encodeReport, type RecoveryMessage, type Report } from './codec'
 import { includes, type Mark, noWrites, type Prover, withFloor } from './history'
@@ -37,7 +38,7 @@ function sendFirst(context: RecoveryContext, peers: Iterable<string>, report: Re
 /** Numbers a step that has changed data. A read stores only ballots, which a room does not even save. */
 export function numberChanges(context: RecoveryContext, before: NodeState, keys: readonly string[]): void {
   if (context.voting.token === before.voting.token) return
-  const changed = context.parts.flatMap(part => part.changedKeys?.(before, context) ?? [])
+  const changed = keysChangedIn(context.parts, before, context)
   if (changed.some(key => keys.includes(key))) saveNext(context, [])
 }
 

@@ -4,7 +4,7 @@
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { getOf } from '../../core/clock/replica-map'
-import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { type Delta, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
 import type { DataClass } from '../node-message'
@@ -164,9 +164,6 @@ export function raiseContacted(context: StepContext, contacted: Contacted): bool
 /** Returns the name of a store or writer without its incarnation, and without the suffix of a waiting tab. */
 export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(#\d+)?$/, '')
 
-/** A new page stands for the log too, whose deltas the garbage collector would copy again and again. */
-export const withoutLog = (shown: Replica<AnyCrdt>): Replica<AnyCrdt> => replicaOf(shown.id, shown, emptyDeltaLog())
-
 /** Appends a local change to the outbox. `shown` has it already. */
 export function addChange(
   context: StepContext,
@@ -185,6 +182,7 @@ export function addChange(
   const outbox = withEntry(type, before, entry, (isOffline ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   const follower = copyFollower(context, of)
+  // A new page stands for the log too, whose deltas the garbage collector would copy again and again.
   follower.shown = isOffline && outbox.recent.length === 0 ? withoutLog(shown) : shown
   follower.outbox = outbox
   follower.hasPending = true

@@ -11,6 +11,7 @@ import { DecodeError } from '../../core/codec/decode-error'
 import { readContext, writeContext } from '../../core/codec/replica-map'
 import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
+import { withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { NodeStart } from '../node-event'
@@ -29,7 +30,6 @@ import {
   setOutbox,
   setServers,
   shownOf,
-  withoutLog,
 } from './context'
 import { decodeEntries, encodeEntries } from './entry'
 import { hasDots, readLedger, writeLedger } from './ledger'

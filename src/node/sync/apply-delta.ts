@@ -14,7 +14,7 @@ import { ForkedReplicaError } from '../../replica/chain'
 import { diff } from '../../replica/diff'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { type Delta, deltaOf, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, deltaOfBrief, withWritersHash } from './brief'
 import { limitsOf } from './decode-limit'
@@ -103,7 +103,7 @@ export function record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry
   }
   const bytes = state.loggedBytes + memoryOf(step.options.type, entry)
   state.loggedBytes = bytes > heldBytesMax ? 0 : bytes
-  state.replica = bytes > heldBytesMax ? replicaOf(replica.id, replica, emptyDeltaLog()) : replica
+  state.replica = bytes > heldBytesMax ? withoutLog(replica) : replica
 }
 
 /** Reports a peer's bytes that are invalid, forked or of a newer schema, and then returns undefined. Other errors pass through. */

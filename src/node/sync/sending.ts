@@ -5,7 +5,7 @@
  */
 
 import { emptyContext } from '../../core/clock/causal-context'
-import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import { type Delta, deltaOf, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { addAuthors, announceSaved } from './authors'
 import { detach, receiveSharedAck, rejoin } from './broadcast'
@@ -50,7 +50,7 @@ export const sending: SendingExtension = {
     // Long bytes are kept for other peers: a client of one server has none.
     state.outbox = sender === undefined || state.peers.size > 1 ? outbox : { ...outbox, known: before.known }
     // When the outbox frees memory, the replica's log is dropped too.
-    state.replica = outbox.releases === before.releases ? replica : replicaOf(replica.id, replica, emptyDeltaLog())
+    state.replica = outbox.releases === before.releases ? replica : withoutLog(replica)
     if (outboxFirst(outbox) > 1) state.begin = undefined
     // A peer that was up to date stays so after its own delta.
     const out = sender?.transfer === undefined ? sender?.out : undefined

@@ -1,8 +1,8 @@
 /**
  * The longest increasing subsequence: of what stands in another order than before, the most that can stay where it is.
  *
- * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Left out: ties,
- * as all numbers differ.
+ * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Of equal numbers,
+ * at most one is kept.
  */
 import { countLeading } from '../../core/collections/search'
 
