@@ -32,6 +32,7 @@ export function editOf(
 ): readonly [changes: Changes, stored: Line[]] {
   const pieces = keptPieces(older, newer, caret)
   const blocks = blocksToStore(stored, older, newer, pieces)
+  keepLineFeeds(stored, newer, pieces)
   const changes: Changes[number][] = []
   const push = (step: Changes[number], marks: Values = {}): void => {
     const last = changes.at(-1)
@@ -130,6 +131,28 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Numb
     j = newEnd + 1
   }
   return pieces
+}
+
+/**
+ * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a line adds a
+ * whole line after it, and text that others type at that end stays before the new line.
+ */
+function keepLineFeeds(stored: readonly Line[], newer: readonly Line[], pieces: Piece[][]): void {
+  const lengthOf = (i: number): number => (stored[i] as Line).text.length
+  const isLineFeed = ([i, from]: Piece): boolean => from === lengthOf(i)
+  const kept = pieces.filter(own => own.length > 0)
+  let count = 0
+  pieces.forEach((own, j) => {
+    if (own === kept[count]) count++
+    const [i, from = 0, , length = 0] = own.findLast(piece => !isLineFeed(piece)) ?? []
+    if (i === undefined || from + length > lengthOf(i)) return
+    const later = kept[count]?.[0]
+    // After a cell's line feed, a concurrent column could separate the new line from its cell.
+    if (later?.[0] === i && (!isLineFeed(later) || stored[i]?.block.parents?.some(({ id }) => id))) return
+    if (later?.[0] === i) kept[count]?.shift()
+    if (isLineFeed(own.at(-1) as Piece)) own.pop()
+    own.push([i, lengthOf(i), (newer[j] as Line).text.length, 1])
+  })
 }
 
 /** Returns the block to store for each new line, or undefined if it remains a filler. */

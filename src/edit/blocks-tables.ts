@@ -17,7 +17,7 @@ export function isCell(type: string | undefined): boolean {
 type Row = Tree & { children: Tree[] }
 
 /** Returns the children of a table as rows of equal width, without overlapping cells. Missing cells hold a filler. */
-export function squared(children: readonly Tree[]): Tree[] {
+export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   const cellOf = (tree: Tree): Tree =>
     isCell(tree.type) && tree.children ? tree : { type: 'tableCell', children: [tree] }
   const rows = withoutStrays(
@@ -37,10 +37,13 @@ export function squared(children: readonly Tree[]): Tree[] {
     const isCovered = (column: number): boolean => (free[column] ?? 0) > y
     row.children = row.children.map(cell => {
       const { colspan: wanted, rowspan: height, colwidth, ...others } = cell.attrs ?? {}
-      const rowspan = span(height, rows.length - y)
-      let colspan = 0
+      const isTaken = (across: number, down: number): boolean =>
+        isRagged && !!rows[y + down]?.children.some(({ id }) => id && id === columns[x + across]?.id)
+      let [colspan, rowspan] = [1, 1]
       while (isCovered(x)) x++
-      for (; colspan < span(wanted, colspanMax) && !isCovered(x); colspan++) free[x++] = y + rowspan
+      while (colspan < span(wanted, colspanMax) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
+      while (rowspan < span(height, rows.length - y) && !Array.from({ length: colspan }).some((_, i) => isTaken(i, rowspan))) rowspan++
+      for (let i = 0; i < colspan; i++) free[x++] = y + rowspan
       const hasWidths = Array.isArray(colwidth) && colwidth.every(Number.isFinite)
       const sizes = {
         colspan: colspan > 1 && colspan,
@@ -51,6 +54,8 @@ export function squared(children: readonly Tree[]): Tree[] {
     })
     return free.filter(end => end > y).length
   })
+  // A cell that was merged into another comes back if someone typed in it. The merged cell then gives way.
+  if (!isRagged && widths.some(width => width !== widths[0])) return squared(children, true)
   const hasSpans = rows.some(row => row.children.some(cell => cell.attrs?.rowspan))
   return rows.map(({ children: cells, lines, ...row }, y) => {
     let x = 0

@@ -25,8 +25,8 @@ import { type Difference, differences } from './differences'
 import { classScope, classState, editAt, fieldOf, partAt } from './field'
 import type { FieldVersion } from './field-version'
 import { fieldVersion, loadVersion, stateOfVersion } from './field-version'
-import { marksOf, writeMarks } from './rich-model'
-import { hasMarks, isText, plainModel, textOf } from './text-model'
+import { replaceMark, writeMarks } from './rich-model'
+import { hasMarks, isText, marksOf, plainModel, textOf } from './text-model'
 
 /** The options that select a text or list, and the version that indices refer to. */
 export interface PositionOptions {
@@ -266,7 +266,12 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
         plainModel.write(text, changes, () => partAt(field, classScope(edit).read(), path)[1])
         const names = changes.flatMap(step => Object.keys(marksOf(step)))
         const isMarked = hasMarks(partIn(options)[0])
-          ? writeMarks(text, changes, name => names.includes(name))
+          ? writeMarks(
+              text,
+              changes,
+              name => names.includes(name),
+              (from, to, name, value) => replaceMark(text, from, to, name, value),
+            )
           : names.length === 0
         invariant(
           isMarked,

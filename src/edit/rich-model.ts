@@ -5,20 +5,25 @@
  * two users who start typing in an empty document share one paragraph. A plain text never stores it.
  */
 
-import { type Json, valuesEqual } from '../core/codec/value'
+import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
 import type { AnyCrdt } from '../types/contract'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
-import type { RichTextEdit } from '../types/sequences/rich-text/rich-edit'
-import { unitIn } from '../types/sequences/text/pairs'
+import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
+import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
+import type { RichTextState } from '../types/sequences/rich-text/rich-state'
+import { isLineStart } from '../types/sequences/text/pairs'
+import type { Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
-import { hasMarks, plainModel, type TextModel, textOf } from './text-model'
-
-type Marks = Readonly<Record<string, Json>>
+import { type Repair, repairsNear } from './document-repairs'
+import { endId, spaced, trackLines } from './document-write'
+import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
 /**
  * Returns the content model for an editor with marks and blocks, to pass to {@link editable}.
  *
  * @param isSupported Returns true for each mark that the editor supports. The remaining marks are hidden from the editor, but kept.
+ * @param canOverlap Returns true for each mark that can cover the same text several times, as comments do. The editor then reads and
+ * writes one value, or an array of values, and concurrent additions all stay.
  *
  * @example
  * ```ts
@@ -32,18 +37,46 @@ type Marks = Readonly<Record<string, Json>>
  * store.page.value.spans[0] // => { text: 'Hi', marks: { bold: true } }
  * ```
  */
-export function richModel(isSupported: (mark: string) => boolean): (type: AnyCrdt) => TextModel {
+export function richModel(
+  isSupported: (mark: string) => boolean,
+  canOverlap?: (mark: string) => boolean,
+): (type: AnyCrdt) => TextModel {
   return type => {
     const richChanges = hasMarks(type) ? type.changes : undefined
+    const { tools } = type as { readonly tools?: DocumentTools }
     const { length } = plainModel
     const isOpenEnded = (state: unknown): boolean =>
-      !richChanges || length(state) === 0 || unitIn(textOf(state).root, length(state) - 1) !== 10
+      !richChanges || length(state) === 0 || !isLineStart(textOf(state), length(state))
+
+    function shown(step: RichChange): RichChange {
+      const { marks = {}, ...bare } = step as RichChange & { readonly marks?: Values }
+      const known = Object.entries(marks)
+        .filter(([name]) => isSupported(name))
+        .map(([name, value]) => [name, canOverlap ? withoutIds(value) : value])
+      return known.length === 0 ? bare : { ...bare, marks: Object.fromEntries(known) }
+    }
+
+    function write(edit: OpenRich, changes: Changes, read: () => unknown): boolean {
+      const setMark: SetMark = (from, to, name, value, isNew) => {
+        const isSet = canOverlap?.(name)
+        if (canOverlap && edit.setOverlapping(from, to, name, [value ?? []].flat())) return
+        if (!tools || !(isSet || name === 'block' || name === 'textStyle' || name === 'link' || isPlainObject(value)))
+          return replaceMark(edit, from, to, name, value)
+        tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
+      }
+      const run = (): boolean => {
+        const isExact = plainModel.write(tools ? spaced(tools, edit) : edit, changes, read)
+        return richChanges
+          ? writeMarks(edit, changes, isSupported, setMark) && isExact
+          : isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
+      }
+      return tools ? trackLines(tools, edit, changes, run) : run()
+    }
+
     return {
       length: state => length(state) + Number(isOpenEnded(state)),
       changes(older, newer) {
-        const changes =
-          richChanges?.(older ?? type.bottom, newer).map(step => withKnown(step, isSupported)) ??
-          plainModel.changes(older, newer)
+        const changes = richChanges?.(older ?? type.bottom, newer).map(shown) ?? plainModel.changes(older, newer)
         const wasOpenEnded = older !== undefined && isOpenEnded(older)
         if (wasOpenEnded === isOpenEnded(newer)) return changes
         return [
@@ -52,39 +85,56 @@ export function richModel(isSupported: (mark: string) => boolean): (type: AnyCrd
           wasOpenEnded ? { delete: 1 } : { insert: '\n' },
         ]
       },
-      write(edit, changes, read) {
+      repairs: (older, newer) =>
+        tools
+          ? repairsNear(
+              tools,
+              newer as RichTextState,
+              older && richChanges ? richChanges(older, newer) : [{ retain: length(newer), marks: {} }],
+            ).map(shown)
+          : [],
+      write(given, changes, read) {
+        const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())
         const reachesEnd = total(changes, oldLength) > edit.length
-        const endLine = (): void => (edit as RichTextEdit).insert(edit.length, '\n', {})
+        const endLine = (): unknown =>
+          write(edit, [{ retain: edit.length }, { insert: '\n', line: endId(textOf(read())) } as Repair], read)
         if (reachesEnd) endLine()
-        const isExact = plainModel.write(edit, changes, read)
-        if (!richChanges) {
-          if (reachesEnd && edit.length > 0) edit.delete(edit.length - 1)
-          return isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
-        }
+        const isExact = write(edit, changes, read)
+        if (!richChanges && reachesEnd && edit.length > 0) edit.delete(edit.length - 1)
         if (wasOpenEnded && !reachesEnd && !isOpenEnded(read())) endLine()
-        return writeMarks(edit as RichTextEdit, changes, isSupported) && isExact
+        return isExact
       },
     }
   }
 }
 
-export function marksOf(step: RichChange): Marks {
-  return ('marks' in step && step.marks) || {}
+/** Turns overlapping marks by id into one value, or an array of different values. */
+function withoutIds(value: Json): Json {
+  if (!isPlainObject(value) || !/^\d+@/.test(`${Object.keys(value as Values)}`)) return value
+  const items = Object.values(value as Values).filter((a, i, all) => all.findIndex(b => valuesEqual(a, b)) === i)
+  return items.length > 1 ? items : (items[0] as Json)
 }
 
-function withKnown(step: RichChange, knows: (mark: string) => boolean): RichChange {
-  if (!('marks' in step)) return step
-  const { marks = {}, ...bare } = step
-  const known = Object.entries(marks).filter(([name]) => knows(name))
-  return known.length === 0 ? bare : { ...bare, marks: Object.fromEntries(known) }
+/** Sets a mark, or removes it for null. `isNew` is true for text that the same change inserted. */
+type SetMark = (from: number, to: number, name: string, value: Json, isNew: boolean) => void
+
+/** Sets a mark as a whole. */
+export function replaceMark(edit: RichTextEdit, from: number, to: number, name: string, value: Json): void {
+  if (value === null) edit.unmark(from, to, name)
+  else edit.mark(from, to, name, value)
 }
 
 /** Writes the marks of changes whose text is written. Returns false if the type does not declare one of them. */
-export function writeMarks(edit: RichTextEdit, changes: Changes, knows: (mark: string) => boolean): boolean {
+export function writeMarks(
+  edit: RichTextEdit,
+  changes: Changes,
+  knows: (mark: string) => boolean,
+  setMark: SetMark,
+): boolean {
   let isExact = true
   let at = 0
-  let inherited: Marks | undefined
+  let inherited: Values | undefined
   for (const step of changes) {
     const end = at + newLength(step)
     // Neighbouring insertions were written as one.
@@ -95,8 +145,7 @@ export function writeMarks(edit: RichTextEdit, changes: Changes, knows: (mark: s
       const value = wanted[name] ?? null
       if (end === at || !knows(name) || (inherited && valuesEqual(inherited[name] ?? null, value))) continue
       try {
-        if (value === null) edit.unmark(at, end, name)
-        else edit.mark(at, end, name, value)
+        setMark(at, end, name, value, !!inherited)
       } catch {
         // Pasted text must not be lost for the sake of its formatting.
         isExact = false

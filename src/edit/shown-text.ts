@@ -9,6 +9,7 @@ import { invariant, show } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
+import { isLineStart } from '../types/sequences/text/pairs'
 import type { TextEdit } from '../types/sequences/text/text'
 import type { StructState } from '../types/struct'
 import type { EditorAdapter } from './adapter'
@@ -16,7 +17,7 @@ import type { StableSelection, TextSelection } from './carets'
 import { type Changes, checkChanges, moved, newLength, oldLength, total, transformed } from './changes'
 import { classScope, classState, editAt, partAt } from './field'
 import { hidingReturns, withLineFeeds } from './line-endings'
-import { isText, plainModel, textOf } from './text-model'
+import { isText, marksOf, plainModel, textOf } from './text-model'
 
 /** A text as one editor shows it. */
 export interface ShownText {
@@ -44,19 +45,30 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   const name = JSON.stringify([place.name, ...path])
   const model = hidingReturns(modelOf?.(type) ?? plainModel)
   const read = (state: StructState = classState(field)): unknown => partAt(field, state, path)[1]
-  /** The editor's content, after `waiting`, is this state. */
+  /** The editor's content, after `waiting`, is this state with `repairs`. */
   let base = read()
-  let waiting: Changes[] = []
   const content = trimmed(model.changes(undefined, base))
+  let repairs = model.repairs(undefined, base)
+  let waiting = [repairs]
   let length = model.length(base)
   /** `inexact`: the editor has other characters or marks, at the right positions. `lost`: its positions mean nothing. */
   let drift: 'inexact' | 'lost' | undefined
 
+  const shownLength = (): number => lengthAfter(model.length(base), repairs)
+
   function catchUp(): void {
     const now = read()
-    if (now !== base) waiting.push(model.changes(base, now))
-    base = now
-    if (waiting.reduce(lengthAfter, length) !== model.length(base)) drift = 'lost'
+    if (now !== base) {
+      waiting.push(inverted(repairs), model.changes(base, now))
+      moveTo(now)
+    }
+    if (waiting.reduce(lengthAfter, length) !== shownLength()) drift = 'lost'
+  }
+
+  function moveTo(state: unknown): void {
+    repairs = model.repairs(repairs.length > 0 ? undefined : base, state)
+    waiting.push(repairs)
+    base = state
   }
 
   return {
@@ -81,9 +93,11 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       try {
         context.change(place.of, (edit: object) => {
           const readEdited = (): unknown => read(classScope(edit).read())
-          if (!model.write(editAt(field, edit, path) as TextEdit, trimmed(changes), readEdited)) drift = 'inexact'
+          const text = editAt(field, edit, path) as TextEdit
+          if (repairs.length > 0) model.write(text, repairs, readEdited)
+          if (!model.write(text, trimmed(changes), readEdited)) drift = 'inexact'
           // Listeners may change the text again before `change` returns.
-          base = readEdited()
+          moveTo(readEdited())
         })
       } catch (error) {
         drift = 'lost'
@@ -92,10 +106,10 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
     },
     pull() {
       catchUp()
-      const all = drift ? [[...model.changes(undefined, base), { delete: length }]] : waiting
+      const all = drift ? [[...model.changes(undefined, base), { delete: length }], repairs] : waiting
       waiting = []
       drift = undefined
-      length = model.length(base)
+      length = shownLength()
       return all.map(trimmed).filter(changes => changes.length > 0)
     },
     reset(units) {
@@ -103,19 +117,26 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       drift = 'lost'
     },
     pin({ anchor, head }) {
-      // A range holds on to its own characters, a caret to the one before it.
+      // A range holds on to its own characters, and a caret to the one before it. At the start of a block, that would move the caret
+      // into a block that is inserted there.
       const cursor = (at: number, other: number): Cursor => {
-        const stored = Math.min(model.toStored(base, waiting.reduce(moved, at)), plainModel.length(base))
-        return cursorOf(textOf(base), stored, at < other ? 'before' : 'after')
+        const [text, end] = [textOf(base), plainModel.length(base)]
+        const shown = waiting.reduce(moved, at)
+        const stored = Math.min(model.toStored(base, moved(shown, inverted(repairs))), end)
+        const startsBlock =
+          modelOf && stored < end && (isLineStart(text, stored) || moved(model.toShown(base, stored), repairs) < shown)
+        return cursorOf(text, stored, at < other || (at === other && startsBlock) ? 'before' : 'after')
       }
       return drift === 'lost' ? undefined : { text: name, anchor: cursor(anchor, head), head: cursor(head, anchor) }
     },
     locate(selection) {
       if (selection?.text !== name) return undefined
       try {
-        const [anchor, head] = [selection.anchor, selection.head].map(cursor => indexOf(textOf(base), cursor))
-        if (anchor === undefined || head === undefined) return undefined
-        return { anchor: model.toShown(base, anchor), head: model.toShown(base, head) }
+        const [anchor, head] = [selection.anchor, selection.head].map(cursor => {
+          const [index, shift] = [indexOf(textOf(base), cursor), Number(cursor.side === 'before')]
+          return index === undefined ? index : moved(model.toShown(base, index) + shift, repairs) - shift
+        })
+        return anchor === undefined || head === undefined ? undefined : { anchor, head }
       } catch {
         // Other clients can publish any value as their caret.
         return undefined
@@ -126,6 +147,13 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
 
 function lengthAfter(length: number, changes: Changes): number {
   return length + total(changes, newLength) - total(changes, oldLength)
+}
+
+/** Returns the steps that take back repairs. Those insert or delete single line feeds. */
+function inverted(repairs: Changes): Changes {
+  return repairs.map(step =>
+    'insert' in step ? { delete: 1 } : 'delete' in step ? { insert: '\n', marks: marksOf(step) } : step,
+  )
 }
 
 /** Leaves out empty steps, and retains at the end that change nothing. */

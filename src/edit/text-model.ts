@@ -7,6 +7,7 @@ import type { AnyCrdt } from '../types/contract'
 import { cutsPair } from '../types/sequences/text/pairs'
 import { type TextEdit, type TextState, viewText } from '../types/sequences/text/text'
 import { textChanges } from '../types/sequences/text/text-changes'
+import type { Values } from './blocks'
 import { applied, type Changes, newLength, oldLength } from './changes'
 
 /** Translates between an editor's content and the state of a text or rich text. */
@@ -16,6 +17,8 @@ export interface TextModel {
   changes(older: unknown, newer: unknown): Changes
   /** Applies the steps. Returns false if the text cannot store them exactly. `read` returns the state with the edits made so far. */
   write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
+  /** @internal Returns steps that editors show on top of `newer`, though they are not stored. Pass `older` only if it needs none. */
+  repairs?(older: unknown, newer: unknown): Changes
 }
 
 /** Returns the characters of a state. */
@@ -58,6 +61,11 @@ function cutsPairs(text: TextState, changes: Changes): boolean {
     at += oldLength(step)
     return 'insert' in step ? !isWellFormed(step.insert) : cutsPair(text, at)
   })
+}
+
+/** Returns the marks of a step. */
+export function marksOf(step: Changes[number]): Values {
+  return ('marks' in step && step.marks) || {}
 }
 
 /** Returns true for rich texts. */

@@ -15,7 +15,7 @@ import {
 import { objectUnit, paragraph, type Values } from '../blocks'
 import { type Line, lineOf, type Span } from '../blocks-lines'
 import { linesOf, type Tree } from '../blocks-tree'
-import { $marksOf, $propertiesOf, $shapeOf, $typeOf } from './lexical-shapes'
+import { $marksOf, $propertiesOf, $shapeOf, $typeOf, $wrapperMarks } from './lexical-shapes'
 
 /** Where a line is: in the node `parent` after its child `after`, within the top-level node `top`. `key` joins the first two. */
 interface Place {
@@ -88,14 +88,14 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
     }
     const $add = (node: LexicalNode, outer: Values): void => {
       if ($isElementNode(node))
-        for (const child of node.getChildren()) $add(child, { ...outer, ...$marksOf(node, false) })
+        for (const child of node.getChildren()) $add(child, { ...outer, ...$wrapperMarks(node, outer) })
       else if ($isLineFeed(node)) begin(line)
       else if (!$isTextNode(node)) line.spans.push({ text: objectUnit, marks: { ...outer, embed: $shapeOf(node) } })
       else
         for (const [i, text] of node.getTextContent().split('\n').entries()) {
           // Such lines share a place until they are shown again.
           if (i > 0) begin(line)
-          if (text) line.spans.push({ text, marks: { ...outer, ...$marksOf(node, true) } })
+          if (text) line.spans.push({ text, marks: { ...outer, ...$marksOf(node) } })
         }
     }
     for (const node of nodes) {

@@ -127,16 +127,26 @@ export function jsonOf({ type, attrs = {} }: Shape): NodeJson | undefined {
   }
 }
 
-/** Returns the marks that a text node has, or that an inline element gives to its content. */
-export function $marksOf(node: LexicalNode, isText: boolean): Values {
-  const type = $typeOf(node)
-  if (!isText) {
-    const { attrs = {} } = $shapeOf(node)
-    if (type !== 'link' && type !== 'autolink') return { [type]: attrs }
-    const { url = '', rel, ...others } = attrs
-    const details = compact<Values>({ ...others, rel: rel !== 'noreferrer' && rel, auto: type !== 'link' })
-    return { link: Object.keys(details).length > 0 ? { ...details, href: url } : url }
+/** Returns the mark that an inline element gives to its content. A `MarkNode` adds one item for each of its ids to those of `outer`. */
+export function $wrapperMarks(node: LexicalNode, outer: Values): Values {
+  const { type, attrs = {} } = $shapeOf(node)
+  const { url = '', rel, ...others } = attrs
+  if (type === 'mark' && Array.isArray(attrs.ids)) {
+    const items = idsOf([outer.mark, attrs]).map(id => ({ ...attrs, ids: [id] }))
+    return { mark: items.length > 1 ? items : (items[0] ?? attrs) }
   }
+  if (type !== 'link' && type !== 'autolink') return { [type]: attrs }
+  const details = compact<Values>({ ...others, rel: rel !== 'noreferrer' && rel, auto: type !== 'link' })
+  return { link: Object.keys(details).length > 0 ? { ...details, href: url } : url }
+}
+
+function idsOf(items: readonly unknown[]): string[] {
+  return [...new Set(items.flat().flatMap(item => Object(item).ids ?? []))].filter(id => typeof id === 'string').sort()
+}
+
+/** Returns the marks of a text node. */
+export function $marksOf(node: LexicalNode): Values {
+  const type = $typeOf(node)
   const { format, style, mode, detail, ...own } = $propertiesOf(node)
   const formats = Object.entries(TEXT_TYPE_TO_FORMAT).map(([name, bit]) => [markName(name), !!(Number(format) & bit)])
   const styles = [...String(style).matchAll(/([a-z-]+)\s*:\s*([^;]+)/g)].map(([, name = '', value]) => {
@@ -167,7 +177,8 @@ export function textJson(marks: Values): Values {
 
 /** Returns the inline element for a mark, if there could be one. */
 export function wrapperJson(name: string, value: Json): NodeJson | undefined {
-  if (name !== 'link') return jsonOf({ type: name, attrs: Object(value) })
+  const attrs = Object([value].flat()[0])
+  if (name !== 'link') return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf([value]) } : attrs })
   const { href, auto, ...others } = typeof value === 'string' ? { href: value } : Object(value)
   const type = auto && $getEditor()._nodes.has('autolink') ? 'autolink' : name
   return typeof href === 'string' ? { rel: 'noreferrer', ...others, type, url: href } : undefined

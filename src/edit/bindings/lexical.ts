@@ -65,7 +65,10 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   let tag = ''
   const model: EditorAdapter['model'] = type => {
     tag = type.tag
-    return richModel(name => isBuiltInMark(name) || editor._nodes.has(name))(type)
+    return richModel(
+      name => isBuiltInMark(name) || editor._nodes.has(name),
+      name => name === 'mark',
+    )(type)
   }
   const core = editable(handle, { show, flush, model, isBusy: () => editor._updating, afterShow: announce }, options)
   const content = lexicalDocument(tag)

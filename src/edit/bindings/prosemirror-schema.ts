@@ -19,6 +19,7 @@ export interface Translator {
   readonly nodes: ReadonlyMap<string, NodeType>
   readonly report: (kind: UnknownContent['kind'], name: string) => undefined
   readonly knowsMark: (name: string) => boolean
+  readonly canOverlap: (name: string) => boolean
   readonly isCode: (name: string) => boolean
   readonly nameOf: (type: NodeType) => string
   readonly shapeOf: (node: Node) => Shape
@@ -35,6 +36,9 @@ const usualNames: Readonly<Record<string, string>> = {
   strikethrough: 'strike',
   'orderedList.order': 'start',
 }
+
+/** Marks of one type need the same order in every editor. */
+const byJson = (a: unknown, b: unknown): number => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)
 
 /** `names` overrides the stored names. `document` must be inert: attributes are tried out in it. */
 export function translator(
@@ -122,7 +126,7 @@ export function translator(
   function marksOf(values: Values, parent: NodeType): readonly Mark[] {
     let set = Mark.none
     for (const [name, type] of marks)
-      for (const value of values[name] && parent.allowsMarkType(type) ? [values[name]].flat() : []) {
+      for (const value of values[name] && parent.allowsMarkType(type) ? [values[name]].flat().sort(byJson) : []) {
         const first = name === 'link' ? 'href' : attrNames(type)[0]?.[0]
         const attrs = isPlainObject(value) ? (value as Values) : first && value !== true ? { [first]: value } : {}
         set = ((create(type, attrs) ?? report('mark', name)) as Mark | undefined)?.addToSet(set) ?? set
@@ -174,6 +178,7 @@ export function translator(
     nodes,
     report,
     knowsMark: name => name === 'block' || name === 'embed' || marks.has(name) || !!report('mark', name),
+    canOverlap: name => marks.get(name)?.excludes(marks.get(name) as MarkType) === false,
     isCode: name => nodes.get(name)?.whitespace === 'pre',
     nameOf,
     shapeOf,

@@ -67,7 +67,7 @@ export function session(
   let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }
   let isStale = false
   let isSyncing = false
-  const core = editable(handle, { model: richModel(schema.knowsMark), flush, show }, options)
+  const core = editable(handle, { model: richModel(schema.knowsMark, schema.canOverlap), flush, show }, options)
   const both = mirror(schema, core.content)
   const stop = forwardEvents(view.dom, core)
 
@@ -115,12 +115,7 @@ export function session(
     const tr = both.show(view.state, changes)
     latest = update
     if (selection && (isUndo || old instanceof TextSelection)) {
-      const end = (side: 'anchor' | 'head'): ResolvedPos => {
-        // A stable position at the start of a block would move into a block or cell that is inserted before it.
-        const { pos, deleted } = tr.mapping.mapResult(old[side], -1)
-        const isMapped = !isUndo && !deleted && old.empty && old.$head.parentOffset === 0
-        return tr.doc.resolve(isMapped ? pos : both.toShown(selection[side]))
-      }
+      const end = (side: 'anchor' | 'head'): ResolvedPos => tr.doc.resolve(both.toShown(selection[side]))
       const next = TextSelection.between(end('anchor'), end('head'))
       if (!next.eq(tr.selection)) tr.setSelection(next)
     }

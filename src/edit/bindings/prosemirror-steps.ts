@@ -35,7 +35,8 @@ export function patchInline(tr: Transform, at: number, older: Fragment, newer: F
           if (old.sameMarkup(node)) continue
           if (old.type !== node.type) replace(tr, start, end, Fragment.from(node))
           else patchAttrs(tr, start, old, node)
-          for (const mark of old.marks) if (!mark.isInSet(node.marks)) tr.removeMark(start, end, mark)
+          // Marks of one type have an order.
+          for (const mark of old.marks) tr.removeMark(start, end, mark)
           for (const mark of node.marks) tr.addMark(start, end, mark)
         }
       })

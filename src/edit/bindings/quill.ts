@@ -46,7 +46,10 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: BindingOpti
   })
   const { root, history } = quill
   const formats = quillFormats(quill)
-  const model = richModel(name => name === 'block' || name === 'embed' || formats.isMark(name))
+  const model = richModel(
+    name => name === 'block' || name === 'embed' || formats.isMark(name),
+    () => false,
+  )
   const core = editable(handle, { show, flush, model, afterShow: announce }, options)
   const content = quillDocument(quill, formats)
   const overlay = caretOverlay(root, pointAt)

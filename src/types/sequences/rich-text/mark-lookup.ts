@@ -9,8 +9,9 @@ import { pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
+import { mergedValue } from './mark-fields'
 import { layoutOf, probeAt } from './mark-layout'
-import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp } from './mark-op'
+import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 import type { RichTextState } from './rich-state'
 
 /** The marks of one character, by name. */
@@ -40,10 +41,17 @@ export function marksFrom(ops: readonly MarkEntry[]): Marks {
   if (ops.length === 0) return noMarks
   const values = new Map<string, Json>()
   const sets = new Map<string, Map<string, Json>>()
-  for (const entry of [...ops].sort(compareRanks)) {
+  const sorted = [...ops].sort(compareRanks)
+  const patchedNames = new Set<string>()
+  for (const entry of sorted) {
     const { name, value, overlaps } = entry.value as MarkOp
     if (overlaps) sets.set(name, (sets.get(name) ?? new Map()).set(labelOf(entry), value))
+    else if (name.includes(separator)) patchedNames.add(name.split(separator)[0] as string)
     else values.set(name, value)
+  }
+  for (const name of patchedNames) {
+    const merged = mergedValue(sorted, name)
+    if (merged !== undefined) values.set(name, merged)
   }
   for (const [name, set] of sets) values.set(name, marksOf(set))
   return marksOf(values)

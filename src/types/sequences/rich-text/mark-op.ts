@@ -45,6 +45,12 @@ export interface Rule extends MarkRule {
   readonly isSingle?: boolean
 }
 
+/** Joins the parts of a name. Operations with such a name describe other marks, and are not shown. */
+export const separator = '\x1f'
+
+/** The name of the operation that covers a deleted line. Its value is an array with the line's block. */
+export const deletedName = '\x1f'
+
 /** Whether a value can be the name of a mark. */
 export function isMarkName(name: unknown): name is string {
   return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)
@@ -95,6 +101,11 @@ export function anchorAt({ id, counter }: Dot, isAfter: boolean): Anchor {
 /** The name of a mark for applications: it stays when the mark is brought back under another dot. */
 export function labelOf(entry: DotEntry<MarkOp>): string {
   return dotText(entry.value?.of ?? entry)
+}
+
+/** Returns the dot that {@link labelOf} names. */
+export function labelDot({ id, counter, value }: DotEntry<MarkOp>): Dot {
+  return value?.of ?? { id, counter }
 }
 
 /** Negative when `a` loses against `b`: by stamp, of equal ones by dot. */

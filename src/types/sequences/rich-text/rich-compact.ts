@@ -13,7 +13,8 @@ import { countLeading } from '../../../core/collections/search'
 import type { DotEntry } from '../../dot-fun'
 import { compactSequence } from '../compact'
 import { isSettled } from '../settled'
-import { type MarkOp, type MarkState, opsOf } from './mark-op'
+import { indexOfAnchor } from './mark-lookup'
+import { deletedName, type MarkOp, type MarkState, opsOf, separator } from './mark-op'
 import { type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
 import type { RichKind, RichTextState } from './rich-state'
 
@@ -39,8 +40,16 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind
     if (value?.overlaps !== true) byName.get(name)?.push(op)
   })
   const places = placesOfMarks(text.root, index)
-  for (const ops of byName.values())
-    for (const op of idleOps(places, index, ops, isStable)) gone.push(index.ops[op] as Dot)
+  for (const [name, ops] of byName)
+    for (const op of idleOps(places, index, ops, isStable, byName.has(name + separator)))
+      gone.push(index.ops[op] as Dot)
+  // Nobody can type into a deleted line any more.
+  for (const op of byName.get(deletedName) ?? []) {
+    const entry = index.ops[op] as DotEntry<MarkOp>
+    const { start, end } = entry.value as MarkOp
+    if (isStable(entry) && end && indexOfAnchor(text, end) === (start ? indexOfAnchor(text, start) : 0))
+      gone.push(entry)
+  }
   return gone.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
 }
 
@@ -60,6 +69,7 @@ function idleOps(
   index: MarkIndex,
   ops: readonly number[],
   isStable: (op: DotEntry<MarkOp>) => boolean,
+  hasNotes: boolean,
 ): ReadonlySet<number> {
   const [from, to] = [(op: number) => starts[op] as number, (op: number) => ends[op] as number]
   const entryOf = (op: number): DotEntry<MarkOp> => index.ops[op] as DotEntry<MarkOp>
@@ -75,7 +85,9 @@ function idleOps(
   for (const op of ops) {
     if (idle.has(op)) continue
     const { start, end, value } = entryOf(op).value as MarkOp
-    const isFree = value === null && isStable(entryOf(op)) && start?.isAfter !== true && end?.isAfter !== true
+    // A note names its unmark, so that must stay.
+    const isFree =
+      !hasNotes && value === null && isStable(entryOf(op)) && start?.isAfter !== true && end?.isAfter !== true
     // Where an anchor is missing, the places are not known, and it may lie anywhere.
     if (isFree && from(op) < to(op) && reach(below, to(op) - 1) <= from(op)) idle.add(op)
     else addRange(below, Number.isNaN(from(op)) ? -Infinity : from(op), Number.isNaN(to(op)) ? Infinity : to(op))

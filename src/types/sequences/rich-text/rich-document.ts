@@ -2,8 +2,16 @@
  * A rich text that accepts any mark name: the type that editor bindings share.
  */
 import { InvariantError } from '../../../core/base/error'
-import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
+import type { Json } from '../../../core/codec/value'
+import { dotAtIndex } from '../span-tree'
+import { originOf } from './mark-fields'
+import { formatsIn, indexOfAnchor, marksFrom, winnersOf } from './mark-lookup'
+import { mergeMark } from './mark-merge'
+import { deletedName, isMarkName, type MarkEntry, type MarkRules, markOp, type NameCodec } from './mark-op'
+import { locate, rangeOf } from './mark-range'
+import { insertBehindEdge, type OpenRich } from './rich-edit'
 import { richHistory } from './rich-history'
+import { writeOp } from './rich-state'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
@@ -24,6 +32,28 @@ const anyNames: NameCodec = {
     return [name, head % 2 === 1]
   },
 }
+
+const tools = {
+  formatsIn,
+  indexOfAnchor,
+  marksFrom,
+  mergeMark,
+  winnersOf,
+  originOf: (winners: readonly MarkEntry[]) => originOf(winners, 'block'),
+  /** Inserts in front of the tombstones at an index. */
+  insertAhead({ scope, kind }: OpenRich, index: number, content: string): void {
+    const [text] = scope.peek()
+    insertBehindEdge(scope, kind, index > 0 ? locate(text, dotAtIndex(text, index - 1)) : undefined, content)
+  },
+  /** Marks a line as deleted, with all that others insert from its very start. Null removes that mark. */
+  markDeleted({ scope }: OpenRich, from: number, to: number, value: Json): void {
+    const range = (isWide: boolean) => rangeOf(scope.peek()[0], from, to, { grows: 'none' }, isWide)
+    writeOp(scope, markOp(deletedName, value, range(!!value).start, range(false).end, null))
+  },
+}
+
+/** What editor bindings need of a document. They get it from the type, so a binding for a plain text does not include it. */
+export type DocumentTools = typeof tools
 
 // Names and rules are not part of the wire identity: each operation follows the rule of its author.
 /**
@@ -52,5 +82,5 @@ export function richDocument(rules: MarkRules = {}): RichText<MarkRules> {
     all[name] = { grows: 'none', isSingle: true }
   }
   const type = richType('richDocument', all, anyNames, true)
-  return { ...type, ...richHistory(type) }
+  return { ...type, ...richHistory(type), tools } as RichText<MarkRules>
 }

@@ -16,8 +16,8 @@ import { wellFormed } from '../text/unicode'
 import { markedGap } from './mark-gap'
 import { opsLabelled } from './mark-labels'
 import { layoutOf } from './mark-layout'
-import { formatsIn, marksFrom, valueIn, winnersOf } from './mark-lookup'
-import { labelOf, type MarkOp, markOp, type Rule } from './mark-op'
+import { formatsIn, indexOfAnchor, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { labelDot, labelOf, type MarkEntry, type MarkOp, markOp, type Rule } from './mark-op'
 import { type Located, rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 
@@ -51,10 +51,12 @@ export interface RichTextEdit<Name extends string = string> extends TextEdit {
 }
 
 /** The mutators share their functions: they are made for every change. */
-interface OpenRich extends RichTextEdit {
+export interface OpenRich extends RichTextEdit {
   readonly scope: Scope<RichTextState>
   readonly kind: RichKind
   readonly plain: TextEdit
+  /** Makes `values` the overlapping marks of a range. Returns false, and does nothing, unless marks of this name overlap there. */
+  setOverlapping(from: number, to: number, name: string, values: readonly Json[]): boolean
 }
 
 /** The mutators in a scope. */
@@ -69,7 +71,7 @@ export function richEdit(scope: Scope<RichTextState>, kind: RichKind): RichTextE
   return open as unknown as RichTextEdit
 }
 
-const methods: RichTextEdit & ThisType<OpenRich> = {
+const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRich> = {
   get length() {
     return this.plain.length
   },
@@ -133,6 +135,30 @@ const methods: RichTextEdit & ThisType<OpenRich> = {
     if (typeof id === 'string')
       for (const entry of opsLabelled(state[1], layoutOf(state).referrers, id)) endMark(scope, entry)
   },
+  setOverlapping(from, to, name, values) {
+    const { scope, kind } = this
+    const state = scope.read()
+    const formats = formatsIn(state, from, to)
+    const isNamed = ({ value: op }: MarkEntry): boolean => op?.name === name && op.overlaps
+    const present = new Set(formats.flatMap(({ winners }) => winners.filter(isNamed)))
+    const write = (start: number, end: number, value: Json, like?: MarkEntry): unknown =>
+      start < end && writeRange(scope, [start, end], { overlaps: true }, name, value, like ? labelDot(like) : null)
+    if (present.size === 0 && !kind.rules[name]?.overlaps) return false
+    for (const entry of present) {
+      const { start, end, value } = entry.value as MarkOp
+      if (values.some(other => valuesEqual(value, other))) continue
+      endMark(scope, entry)
+      write(start ? (indexOfAnchor(state[0], start) as number) : 0, from, value, entry)
+      write(to, end ? (indexOfAnchor(state[0], end) as number) : this.length, value, entry)
+    }
+    for (const value of checkValue(values) as Json[]) {
+      const isEqual = (entry: MarkEntry): boolean => isNamed(entry) && valuesEqual(value, entry.value?.value)
+      // A mark that continues an equal one keeps its id.
+      if (!formats.every(({ winners }) => winners.some(isEqual)))
+        write(from, to, value, winnersOf(state, Math.max(from - 1, 0)).find(isEqual))
+    }
+    return true
+  },
 }
 
 /** Ends one mark that overlaps. */
@@ -159,7 +185,13 @@ export function writeRange(
   return write(from, from + 1)
 }
 
-function insertBehindEdge(scope: Scope<RichTextState>, kind: RichKind, at: Located | undefined, content: string): void {
+/** Inserts right behind an element, or at the start, in front of any tombstones there. */
+export function insertBehindEdge(
+  scope: Scope<RichTextState>,
+  kind: RichKind,
+  at: Located | undefined,
+  content: string,
+): void {
   const within = textScope(scope, kind)
   const editor = edit(within.peek(), within.owner())
   const insert = at && seekElement(editor.path, at.run, at.offset) ? insertBehind : insertAtStart

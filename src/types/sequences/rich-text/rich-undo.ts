@@ -23,6 +23,7 @@ import {
   anchorAt,
   compareRanks,
   endedBy,
+  labelDot,
   labelOf,
   type MarkEntry,
   type MarkOp,
@@ -109,8 +110,8 @@ function opOf(entry: MarkEntry): MarkOp {
 type Range = Pick<MarkOp, 'start' | 'end'>
 
 function repeated(entry: MarkEntry, { start, end }: Range): MarkOp {
-  const { name, value, of, overlaps } = opOf(entry)
-  return markOp(name, value, start, end, of ?? { id: entry.id, counter: entry.counter }, overlaps)
+  const { name, value, overlaps } = opOf(entry)
+  return markOp(name, value, start, end, labelDot(entry), overlaps)
 }
 
 function cancelled(entry: MarkEntry, { start, end }: Range): MarkOp {

@@ -28,3 +28,15 @@ export function unitIn(root: Node<string>, index: number): number {
   seekIndex(path, index)
   return (spanAt(path).content as string).charCodeAt(path.within)
 }
+
+/** Returns true if a line starts at an index. */
+export function isLineStart({ root }: State, index: number): boolean {
+  return index === 0 || unitIn(root, index - 1) === 10
+}
+
+/** Returns the index of the first line feed from `index` on in a direction, or the index just outside the text. */
+export function lineFeedFrom({ root }: State, index: number, direction: 1 | -1): number {
+  let at = index
+  while (at >= 0 && at < root.visible && unitIn(root, at) !== 10) at += direction
+  return at
+}

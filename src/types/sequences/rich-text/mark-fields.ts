@@ -1,0 +1,93 @@
+/**
+ * Reads marks whose fields merge one by one, such as the type and the attributes of a block.
+ *
+ * An editor writes such a mark three times: the whole value, a note, and a patch for each field that it changed. The value is the
+ * note's base with all patches. If the winning whole value has no note, a program or an earlier release wrote it, and it counts alone.
+ * See docs/internals/editors.md for the names of these operations.
+ */
+import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../core/codec/value'
+import { labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
+
+/** A mark as nested records. Undefined is the empty record. */
+export type Fields = Json | undefined
+
+/** What patches build on. `line` is the id of the line for a block, and empty for other marks. */
+export type Origin = readonly [line: string | undefined, base: Fields, hasNote?: boolean]
+
+const paragraph = { type: 'paragraph' }
+
+/** Editors ignore deeper parents. */
+const parentsMax = 100
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
+
+/** Returns the origin of a mark, given the operations that win at a character. */
+export function originOf(ops: readonly MarkEntry[], name: string): Origin {
+  const named = (wanted: string): MarkEntry | undefined => ops.find(({ value }) => value?.name === wanted)
+  const whole = named(name)
+  const note = whole && ops.find(({ value }) => Object(value?.value)[1] === labelOf(whole))?.value
+  const line = textOf(named(separator + name)?.value?.value) || note?.name.slice(name.length + 1)
+  const base = note && (named(name + separator + line)?.value?.value as Json[] | undefined)
+  // A new line needs no note: it has the timestamp 0.
+  return base ? [line, base[0], true] : [line, fieldsOf(name, whole?.value?.value ?? null), whole?.stamp === 0]
+}
+
+/** Applies the patches that are meant for a line, or for any line. */
+export function patched(ops: readonly MarkEntry[], name: string, [line, base]: Origin): Fields {
+  return ops.reduce((fields, entry) => {
+    const { name: key, value } = entry.value as MarkOp
+    const [mark, target, ...path] = key.split(separator, 7)
+    return mark === name && value && path.length > 0 && (!target || target === line)
+      ? withField(fields, path, (value as Json[])[0])
+      : fields
+  }, base)
+}
+
+/** Returns the merged value of a mark, or undefined if its whole value counts. `ops` ascend by rank. */
+export function mergedValue(ops: readonly MarkEntry[], name: string): Json | undefined {
+  try {
+    const origin = originOf(ops, name)
+    if (!origin[2]) return undefined
+    let fields = patched(ops, name, origin)
+    const { '': items, parents, href } = Object(fields)
+    const list = items ? Object.values(items) : parents?.['']?.flatMap((key: string) => parents[key] ?? [])
+    if (items) return list.length > 1 ? Object.freeze(list) : list[0]
+    if (name === 'link' && valuesEqual({ href }, fields)) return href
+    if (name !== 'block') return fields ?? null
+    fields = withField(fields, ['parents'], Object.freeze(list))
+    return valuesEqual(paragraph, fields) ? null : fields
+  } catch {
+    // Any client can store any operation.
+    return undefined
+  }
+}
+
+/** Returns the fields of a value. The parents of a block become a record, with their order under the empty key. */
+export function fieldsOf(name: string, value: Fields): Fields {
+  if (name === 'link' && typeof value === 'string') return { href: value }
+  if (name !== 'block') return value
+  const { parents } = Object(value)
+  if (!Array.isArray(parents) || parents.length > parentsMax) return value ?? paragraph
+  // A key survives wrapping and indenting: items count from the inside, and the rest from the outside.
+  const kinds = parents.map((parent, i) =>
+    parent?.id ? `${textOf(parents[i - 1]?.id)}#${textOf(parent.id)}` : textOf(parent?.type).replace(/.+List$/, 'List'),
+  )
+  const keys = kinds.map(
+    (kind, i) =>
+      kind + (kind.endsWith('Item') ? kinds.slice(i + 1) : kinds.slice(0, i)).filter(other => other === kind).length,
+  )
+  return { ...(value as object), parents: Object.fromEntries([['', keys], ...keys.map((key, i) => [key, parents[i]])]) }
+}
+
+function withField(fields: Fields, [key, ...rest]: readonly string[], value: Fields): Fields {
+  if (key === undefined) return value
+  const parts = new Map<string, Fields>(isPlainObject(fields) ? Object.entries(fields as object) : [])
+  parts.set(key, withField(parts.get(key), rest, value))
+  const keys = [...parts.keys()].filter(name => parts.get(name) !== undefined).sort()
+  return keys.length > 0
+    ? (recordOf(
+        keys,
+        keys.map(name => parts.get(name)),
+      ) as Json)
+    : undefined
+}

@@ -1,0 +1,94 @@
+/**
+ * Writes marks so that concurrent changes of different fields both survive. `mark-fields.ts` reads them.
+ */
+import { dotText } from '../../../core/clock/dot'
+import { checkValue } from '../../../core/codec/check-value'
+import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
+import { dotAtIndex } from '../span-tree'
+import { lineFeedFrom } from '../text/pairs'
+import { type Fields, fieldsOf, type Origin, originOf, patched } from './mark-fields'
+import { formatsIn, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { labelOf, type MarkEntry, markOp, type Rule, separator } from './mark-op'
+import { type MarkRange, rangeOf } from './mark-range'
+import type { OpenRich } from './rich-edit'
+import { ruleFor, writeOp } from './rich-state'
+
+/** What an editor marks: text that it just inserted, a set of items, or a line that continues another one. */
+export type Merging = 'new' | 'set' | Origin | undefined
+
+const tight: Rule = { grows: 'none' }
+
+/** Matches the paths that hold fields: the mark, its attributes, its parents, and their attributes. */
+const groups = /^(attrs|parents(\n.+(\nattrs)?)?)?$/
+
+/** Gives a range the value of a mark, or null to remove it. For `block` and `embed`, the range is one character. */
+export function mergeMark(
+  { scope, kind }: OpenRich,
+  start: number,
+  end: number,
+  name: string,
+  value: Json,
+  merging: Merging,
+): void {
+  const [text] = scope.peek()
+  const rule = ruleFor(kind, name) as Rule
+  const [isBlock, isSet] = [name === 'block', merging === 'set']
+  const adopted = Array.isArray(merging) ? (merging as Origin) : undefined
+  const write = ({ start, end }: MarkRange, part: Json, path: string[], stamp?: number): MarkEntry =>
+    writeOp(scope, markOp(path.join(separator), checkValue(part) as Json, start, end, null), stamp)
+  const asFields = (whole: Fields): Fields =>
+    isSet
+      ? { '': Object.fromEntries([whole ?? []].flat().map(item => [JSON.stringify(item), item])) }
+      : fieldsOf(name, whole)
+  const wanted = asFields(checkValue(value) as Json)
+  const winnersAt = (index: number): readonly MarkEntry[] => winnersOf(scope.read(), index)
+  const shownAt = (index: number): Json => valueIn(marksFrom(winnersAt(index)), name)
+
+  /**
+   * The patch of a line also covers the line feed of a concurrent split, and that of the next line for a concurrent join. The patch
+   * of a container instead covers the lines that others insert around this one.
+   */
+  function reach(line: string): MarkRange {
+    const next = lineFeedFrom(text, end, 1)
+    const reachesNext = line && next < text.root.visible && originOf(winnersAt(next), name)[0] !== line
+    return rangeOf(text, lineFeedFrom(text, start - 1, -1) + 1, reachesNext ? next + 1 : end, tight, !line)
+  }
+
+  /** Returns false if patches cannot express the value. */
+  function writePatches(range: MarkRange, at: number): boolean {
+    const [known, base = fieldsOf(name, value), hasNote] = adopted ?? originOf(winnersAt(at), name)
+    const line = isBlock ? (known ?? dotText(dotAtIndex(text, at))) : ''
+    const origin = [line, (isSet && !hasNote ? asFields(base) : base) as Json] as const
+    write(range, [origin[1], labelOf(write(range, value, [name]))], [name, line])
+    if (adopted) write(range, line, ['', name])
+    const patch = (was: Fields, now: Fields, ...path: string[]): void => {
+      const parent = path[0] === 'parents' && path[1]
+      const target = parent && !parent.includes('Item') ? '' : line
+      // A concurrent change of the nesting may keep a parent that this one removes.
+      if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
+      if (groups.test(path.join('\n')))
+        for (const key in { ...(was as object), ...(now as object) })
+          patch(Object(was)[key], Object(now)[key], ...path, key)
+      else write(isBlock ? reach(target) : range, now === undefined ? [] : [now], [name, target, ...path])
+    }
+    patch(patched(winnersAt(at), name, origin), wanted)
+    return isSet || valuesEqual(shownAt(at), value)
+  }
+
+  const own = (ops: readonly MarkEntry[] = []): string =>
+    `${ops
+      .filter(op => op.value?.name.startsWith(name))
+      .map(dotText)
+      .sort()}`
+  let from = start
+  formatsIn(scope.read(), start, end).forEach(({ to, winners }, i, all) => {
+    if (to < end && !rule.isSingle && own(winners) === own(all[i + 1]?.winners)) return
+    const range = rangeOf(text, from, to, isSet ? tight : rule, value === null && !rule.isSingle)
+    if (merging === 'new') write(range, value, [name], isBlock ? 0 : undefined)
+    const shown = shownAt(from)
+    const hasFields = isBlock || isSet || name === 'textStyle' || (shown && isPlainObject(wanted))
+    if ((adopted || !valuesEqual(shown, value)) && !(hasFields && writePatches(range, from)))
+      write(range, value, [name])
+    from = to
+  })
+}
