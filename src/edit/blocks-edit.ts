@@ -6,7 +6,7 @@
  */
 
 import { valuesEqual } from '../core/codec/value'
-import { type Block, compact, paragraph, type Values } from './blocks'
+import { type Block, compact, paragraph, sharedDepth, type Values } from './blocks'
 import { changedLines, filler, type Line, type Span, sliced } from './blocks-lines'
 import { commonItems, commonText, type Run } from './blocks-match'
 import { changedMarks, mergedBlock, sameParents } from './blocks-merge'
@@ -32,7 +32,7 @@ export function editOf(
 ): readonly [changes: Changes, stored: Line[]] {
   const pieces = keptPieces(older, newer, caret)
   const blocks = blocksToStore(stored, older, newer, pieces)
-  keepLineFeeds(stored, newer, pieces)
+  keepLineFeeds(stored, newer, blocks, pieces)
   const changes: Changes[number][] = []
   const push = (step: Changes[number], marks: Values = {}): void => {
     const last = changes.at(-1)
@@ -137,7 +137,7 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Numb
  * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a line adds a
  * whole line after it, and text that others type at that end stays before the new line.
  */
-function keepLineFeeds(stored: readonly Line[], newer: readonly Line[], pieces: Piece[][]): void {
+function keepLineFeeds(stored: readonly Line[], newer: readonly Line[], blocks: readonly (Block | undefined)[], pieces: Piece[][]): void {
   const lengthOf = (i: number): number => (stored[i] as Line).text.length
   const isLineFeed = ([i, from]: Piece): boolean => from === lengthOf(i)
   const kept = pieces.filter(own => own.length > 0)
@@ -147,11 +147,19 @@ function keepLineFeeds(stored: readonly Line[], newer: readonly Line[], pieces: 
     const [i, from = 0, , length = 0] = own.findLast(piece => !isLineFeed(piece)) ?? []
     if (i === undefined || from + length > lengthOf(i)) return
     const later = kept[count]?.[0]
-    // After a cell's line feed, a concurrent column could separate the new line from its cell.
-    if (later?.[0] === i && (!isLineFeed(later) || stored[i]?.block.parents?.some(({ id }) => id))) return
+    if (later?.[0] === i && !isLineFeed(later)) return
     if (later?.[0] === i) kept[count]?.shift()
     if (isLineFeed(own.at(-1) as Piece)) own.pop()
     own.push([i, lengthOf(i), (newer[j] as Line).text.length, 1])
+  })
+  // A cell keeps its last line feed at its end, or a concurrent column could separate a new line from its cell.
+  pieces.forEach((own, j) => {
+    const [i, from = 0, to = 0, length = 0] = own.at(-1) ?? []
+    const { parents = [] } = blocks[j] ?? paragraph
+    const isInCell = parents.at(-1)?.id && sharedDepth(parents, blocks[j + 1] ?? paragraph) === parents.length
+    if (i === undefined || from + length <= lengthOf(i) || pieces[j + 1]?.length !== 0 || !isInCell) return
+    own[own.length - 1] = [i, from, to, length - 1]
+    pieces[j + 1] = [[i, lengthOf(i), (newer[j + 1] as Line).text.length, 1]]
   })
 }
 

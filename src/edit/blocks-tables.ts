@@ -27,7 +27,8 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
         : { type: 'tableRow', children: [cellOf(row)] },
     ),
   )
-  const columns = rows.reduce<Tree[]>((most, row) => (row.children.length > most.length ? row.children : most), [])
+  const singles = (cells: readonly Tree[]): number => cells.filter(cell => !cell.attrs?.colspan).length
+  const columns = rows.reduce<Tree[]>((most, { children: cells }) => (singles(cells) > singles(most) ? cells : most), [])
   const span = (value: unknown, max: number): number =>
     Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
   /** For each column, the first row that no cell covers yet. */

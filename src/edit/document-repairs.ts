@@ -5,7 +5,7 @@
 import { dotText } from '../core/clock/dot'
 import type { Json } from '../core/codec/value'
 import type { Format } from '../types/sequences/rich-text/mark-lookup'
-import { deletedName, type MarkEntry, type MarkOp } from '../types/sequences/rich-text/mark-op'
+import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
@@ -16,10 +16,8 @@ import { type Changes, newLength, total } from './changes'
 /** A step that may insert a line feed with a given id. */
 export type Repair = RichChange & { readonly line?: string }
 
-/** Returns the operation that marks a character as part of a deleted line. */
-export function deletedIn(winners: readonly MarkEntry[]): MarkOp | undefined {
-  return winners.find(({ value: op }) => op?.name === deletedName && op.value)?.value
-}
+/** The name of the operation on a line feed that several users may store. Its value is the id of the line. */
+export const standInName = '\x1fstandIn'
 
 /** Returns the formats of the range that changes touched, and of one more character on each side. */
 export function formatsUnder(tools: DocumentTools, state: RichTextState, changes: Changes): readonly Format[] {
@@ -35,21 +33,23 @@ export function repairsNear(tools: DocumentTools, state: RichTextState, changes:
   const repairs: Repair[] = []
   let at = 0
   for (const { to, winners } of formatsUnder(tools, state, changes)) {
-    const deleted = deletedIn(winners)
-    const [line] = to > 1 && isLineStart(text, to - 1) ? tools.originOf(winners) : []
+    const deleted = opNamed(winners, deletedName)
+    const line = opNamed(winners, standInName)?.value
     if (!isLineStart(text, to)) {
       // Text that was typed into a deleted line keeps that line.
       if (!deleted?.end || to === text.root.visible || tools.indexOfAnchor(text, deleted.end) !== to) continue
       const block: Json = Object(deleted.value)[0]
       repairs.push(
         { retain: to - at },
-        { insert: '\n', marks: block ? { block } : {}, line: `$${dotText(deleted.end)}` },
+        { insert: '\n', marks: block ? { block } : {}, line: dotText(deleted.end) },
       )
     } else if (
       // Several users have stored the same line feed, or an undo has restored the one that it replaces.
-      line?.[0] === '$' &&
-      (line === `$${dotText(dotAtIndex(text, to - 2))}` ||
-        tools.formatsIn(state, 0, to - 1).some(other => tools.originOf(other.winners)[0] === line))
+      line &&
+      to > 1 &&
+      isLineStart(text, to - 1) &&
+      (line === dotText(dotAtIndex(text, to - 2)) ||
+        tools.formatsIn(state, 0, to - 1).some(other => opNamed(other.winners, standInName)?.value === line))
     )
       repairs.push({ retain: to - 1 - at }, { delete: 1, marks: tools.marksFrom(winners) } as Repair)
     else continue

@@ -13,7 +13,8 @@ import { isLineStart, lineFeedFrom } from '../types/sequences/text/pairs'
 import type { TextEdit, TextState } from '../types/sequences/text/text'
 import { textBetween } from '../types/sequences/text/text-value'
 import { type Changes, moved, newLength, oldLength } from './changes'
-import { deletedIn, formatsUnder, type Repair } from './document-repairs'
+import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
+import { formatsUnder, type Repair, standInName } from './document-repairs'
 
 /** Returns methods that put a deleted spacer at the start of each new line. */
 export function spaced(tools: DocumentTools, edit: OpenRich): TextEdit {
@@ -49,7 +50,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     from += oldLength(step)
     at += newLength(step)
   }
-  for (const line of deleted) tools.markDeleted(edit, ...line)
+  for (const line of deleted) tools.markDeleted(edit, before, ...line)
 
   const result = write()
 
@@ -60,15 +61,17 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     tools.mergeMark(edit, index, index + 1, 'block', edit.marksAt(index).block ?? null, [line, base])
   let [oldEnd, newEnd] = [-1, -1]
   for (const [from, at, repaired] of cuts) {
-    if (repaired) setLine(at, repaired)
+    if (repaired) {
+      setLine(at, repaired)
+      tools.writeRange(edit.scope, [at, at + 1], { grows: 'none' }, standInName, repaired, null)
+    }
     // Only the first cut inside a line counts.
     if (repaired || from <= oldEnd || at <= newEnd || isLineStart(old, from) || isLineStart(text, at)) continue
     oldEnd = lineFeedFrom(old, from, 1)
     newEnd = lineFeedFrom(text, at, 1)
     if (newEnd === text.root.visible) break
-    const isOpen = oldEnd === old.root.visible
-    const id = isOpen ? endId(old) : idAt(oldEnd, old)
-    const [line = id, base] = tools.originOf(isOpen ? [] : tools.winnersOf(before, oldEnd))
+    const id = idAt(oldEnd, old)
+    const [line = id, base] = tools.originOf(tools.winnersOf(before, oldEnd))
     setLine(newEnd, line, base)
     // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
     const [first, last] = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1].map(i => dotAtIndex(old, i)) as [Dot, Dot]
@@ -84,9 +87,10 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
   }
   // What this user wrote or joined is not a deleted line.
   for (const { from, to, winners } of formatsUnder(tools, state, changes))
-    if (deletedIn(winners))
+    if (opNamed(winners, deletedName))
       tools.markDeleted(
         edit,
+        state,
         lineFeedFrom(text, from - 1, -1) + 1,
         Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible),
         null,
@@ -97,5 +101,5 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
 /** Returns the id of a last line without a line feed. All users who store its line feed choose the same one. */
 export function endId(text: TextState): string {
   const previous = lineFeedFrom(text, text.root.visible - 1, -1)
-  return `$$${previous < 0 ? '' : dotText(dotAtIndex(text, previous))}`
+  return `$${previous < 0 ? '' : dotText(dotAtIndex(text, previous))}`
 }

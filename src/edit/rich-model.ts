@@ -96,7 +96,9 @@ export function richModel(
       write(given, changes, read) {
         const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())
-        const reachesEnd = total(changes, oldLength) > edit.length
+        const reachesEnd =
+          total(changes, oldLength) > edit.length ||
+          (wasOpenEnded && tools && changes.some(step => 'insert' in step && step.insert.includes('\n')))
         const endLine = (): unknown =>
           write(edit, [{ retain: edit.length }, { insert: '\n', line: endId(textOf(read())) } as Repair], read)
         if (reachesEnd) endLine()

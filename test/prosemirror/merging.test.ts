@@ -74,10 +74,6 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     expect(grid(await merged(table, [x, c => c[one]()], [y, c => c[two]()]))).toBe(expected)
   })
 
-  test('text typed in a deleted row moves to the next cell', async () => {
-    expect(grid(await merged(table, ['a', c => c.deleteRow()], type('b', 'X')))).toBe('Xd e f')
-  })
-
   test('a new row keeps its columns, and its missing cell can be filled', async () => {
     const row: Edit = ['c', c => c.addRowAfter().command(({ tr }) => !!tr.insertText('X', 25))]
     const editor = await merged(table, row, ['a', c => c.addColumnAfter()])

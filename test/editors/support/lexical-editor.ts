@@ -55,10 +55,10 @@ export function bareEditor(nodes: lexical.CreateEditorArgs['nodes'] = []): lexic
   return editor
 }
 
-export function richEditor(): lexical.LexicalEditor {
+export function richEditor(more: readonly lexical.Klass<lexical.LexicalNode>[] = []): lexical.LexicalEditor {
   const { TableNode, TableRowNode, TableCellNode } = tables
   const blocks = [HeadingNode, QuoteNode, CodeNode, RuleNode, ListNode, ListItemNode]
-  const editor = bareEditor([...blocks, LinkNode, ImageNode, TableNode, TableRowNode, TableCellNode])
+  const editor = bareEditor([...blocks, LinkNode, ImageNode, TableNode, TableRowNode, TableCellNode, ...more])
   for (const register of [registerRichText, registerList, tables.registerTablePlugin]) register(editor)
   return editor
 }

@@ -132,6 +132,11 @@ export function endedBy({ value }: MarkEntry): string | undefined {
   return value?.value === null && value.overlaps ? dotText(value.of as Dot) : undefined
 }
 
+/** Returns the operation with a name, unless it removes its mark. */
+export function opNamed(winners: readonly MarkEntry[], name: string): MarkOp | undefined {
+  return winners.find(({ value: op }) => op?.name === name && op.value)?.value
+}
+
 /** How an operation is written: marks; those that bring back another one; the same two for unmarks; ends of marks. */
 const shapes = { mark: 0, markOf: 1, unmark: 2, unmarkOf: 3, end: 4 } as const
 /** How an anchor is written. */

@@ -7,11 +7,13 @@ import { dotAtIndex } from '../span-tree'
 import { originOf } from './mark-fields'
 import { formatsIn, indexOfAnchor, marksFrom, winnersOf } from './mark-lookup'
 import { mergeMark } from './mark-merge'
-import { deletedName, isMarkName, type MarkEntry, type MarkRules, markOp, type NameCodec } from './mark-op'
+import { layoutOf, probeOf } from './mark-layout'
+import { type Probe, winnersAt } from './boundary-tree'
+import { anchorAt, opNamed, type MarkOp, deletedName, isMarkName, type MarkEntry, type MarkRules, markOp, type NameCodec } from './mark-op'
 import { locate, rangeOf } from './mark-range'
-import { insertBehindEdge, type OpenRich } from './rich-edit'
+import { insertBehindEdge, type OpenRich, writeRange } from './rich-edit'
 import { richHistory } from './rich-history'
-import { writeOp } from './rich-state'
+import { type RichTextState, writeOp } from './rich-state'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
@@ -39,6 +41,7 @@ const tools = {
   marksFrom,
   mergeMark,
   winnersOf,
+  writeRange,
   originOf: (winners: readonly MarkEntry[]) => originOf(winners, 'block'),
   /** Inserts in front of the tombstones at an index. */
   insertAhead({ scope, kind }: OpenRich, index: number, content: string): void {
@@ -46,9 +49,16 @@ const tools = {
     insertBehindEdge(scope, kind, index > 0 ? locate(text, dotAtIndex(text, index - 1)) : undefined, content)
   },
   /** Marks a line as deleted, with all that others insert from its very start. Null removes that mark. */
-  markDeleted({ scope }: OpenRich, from: number, to: number, value: Json): void {
-    const range = (isWide: boolean) => rangeOf(scope.peek()[0], from, to, { grows: 'none' }, isWide)
-    writeOp(scope, markOp(deletedName, value, range(!!value).start, range(false).end, null))
+  markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to: number, value: Json): void {
+    const [text] = state
+    let { start, end } = rangeOf(text, from, to, { grows: 'none' }, false)
+    if (value) start = from > 0 ? anchorAt(dotAtIndex(text, from - 1), true) : null
+    // Lines that were deleted right before this one keep their own marks.
+    for (let other: MarkOp | undefined; value; start = other.end) {
+      other = opNamed(winnersAt(layoutOf(state).tree, probeOf(text, start) as Probe), deletedName)
+      if (!other?.end || indexOfAnchor(text, other.end) !== from) break
+    }
+    writeOp(scope, markOp(deletedName, value, start, end, null))
   },
 }
 
