@@ -137,7 +137,12 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Numb
  * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a line adds a
  * whole line after it, and text that others type at that end stays before the new line.
  */
-function keepLineFeeds(stored: readonly Line[], newer: readonly Line[], blocks: readonly (Block | undefined)[], pieces: Piece[][]): void {
+function keepLineFeeds(
+  stored: readonly Line[],
+  newer: readonly Line[],
+  blocks: readonly (Block | undefined)[],
+  pieces: Piece[][],
+): void {
   const lengthOf = (i: number): number => (stored[i] as Line).text.length
   const isLineFeed = ([i, from]: Piece): boolean => from === lengthOf(i)
   const kept = pieces.filter(own => own.length > 0)

@@ -4,7 +4,7 @@
 
 import { valuesEqual } from '../core/codec/value'
 import { type Block, paragraph, readBlock, type Values } from './blocks'
-import { type Changes, oldLength } from './changes'
+import { type Changes, changedRange, oldLength } from './changes'
 
 /** Text with equal marks. */
 export interface Span {
@@ -73,8 +73,7 @@ export function changedLines(
   lines: readonly Line[],
   changes: Changes,
 ): readonly [from: number, to: number, changed: Line[]] {
-  const [first] = changes
-  const skipped = first && 'retain' in first && !first.marks ? first.retain : 0
+  const [skipped] = changedRange(changes)
   let [from] = lineAt(lines, skipped)
   while (lines[from - 1]?.isFiller) from--
   const changed: Line[] = []

@@ -2,44 +2,28 @@
  * Finds what two lists or two texts have in common.
  */
 
+import { replacements } from '../types/sequences/myers'
+
 /** `length` items at `from` in the old sequence are at `to` in the new one. */
 export type Run = readonly [from: number, to: number, length: number]
 
 /** Bounds the time of a comparison. With more differences, only the common start and end are found. */
 const differencesMax = 1500
 
-type Trail = { readonly run: Run; readonly before: Trail | undefined }
-
-/** Returns the indices of a longest common subsequence (Myers, 1986). */
+/** Returns the indices of a longest common subsequence. Of equal items, it keeps the later ones. */
 export function commonItems<T>(
   older: readonly T[],
   newer: readonly T[],
   isSame: (a: T, b: T) => boolean = Object.is,
 ): [from: number, to: number][] {
-  let [n, m] = [older.length, newer.length]
   const pairs: [number, number][] = []
-  while (n > 0 && m > 0 && isSame(older[n - 1] as T, newer[m - 1] as T)) pairs.push([--n, --m])
-  const reach = (trail: Trail | undefined): number => (trail ? trail.run[0] + trail.run[2] : -1)
-  let found: Trail | undefined
-  let trails: Trail[] = []
-  search: for (let edits = 0; edits <= differencesMax; edits++) {
-    const next: Trail[] = []
-    for (let deleted = 0; deleted <= edits; deleted++) {
-      const [left, above] = [trails[deleted - 1], trails[deleted]]
-      const from = Math.max(reach(left) + 1, reach(above))
-      const to = from + edits - 2 * deleted
-      let length = 0
-      while (from + length < n && to + length < m && isSame(older[from + length] as T, newer[to + length] as T))
-        length++
-      const trail: Trail = { run: [from, to, length], before: from === reach(above) ? above : left }
-      next.push(trail)
-      const isDone = edits === 0 ? length === Math.min(n, m) : from + length >= n && to + length >= m
-      if (isDone || edits === 0) found = trail
-      if (isDone) break search
-    }
-    trails = next
+  let [i, j] = [older.length, newer.length]
+  const fromEnd = replacements(i, j, (x, y) => isSame(older.at(~x) as T, newer.at(~y) as T), differencesMax)
+  for (const { at, removed, from, to } of [...fromEnd, { at: i, removed: 0, from: 0, to: 0 }]) {
+    while (i > older.length - at) pairs.push([--i, --j])
+    i -= removed
+    j -= to - from
   }
-  for (; found; found = found.before) for (let [from, to, i] = found.run; i-- > 0; ) pairs.push([from + i, to + i])
   return pairs.reverse()
 }
 

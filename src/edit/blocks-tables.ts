@@ -28,7 +28,10 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     ),
   )
   const singles = (cells: readonly Tree[]): number => cells.filter(cell => !cell.attrs?.colspan).length
-  const columns = rows.reduce<Tree[]>((most, { children: cells }) => (singles(cells) > singles(most) ? cells : most), [])
+  const columns = rows.reduce<Tree[]>(
+    (most, { children: cells }) => (singles(cells) > singles(most) ? cells : most),
+    [],
+  )
   const span = (value: unknown, max: number): number =>
     Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
   /** For each column, the first row that no cell covers yet. */
@@ -43,7 +46,11 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
       let [colspan, rowspan] = [1, 1]
       while (isCovered(x)) x++
       while (colspan < span(wanted, colspanMax) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
-      while (rowspan < span(height, rows.length - y) && !Array.from({ length: colspan }).some((_, i) => isTaken(i, rowspan))) rowspan++
+      while (
+        rowspan < span(height, rows.length - y) &&
+        !Array.from({ length: colspan }).some((_, i) => isTaken(i, rowspan))
+      )
+        rowspan++
       for (let i = 0; i < colspan; i++) free[x++] = y + rowspan
       const hasWidths = Array.isArray(colwidth) && colwidth.every(Number.isFinite)
       const sizes = {

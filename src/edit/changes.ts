@@ -23,6 +23,12 @@ export function total(changes: Changes, lengthOf: typeof oldLength): number {
   return changes.reduce((sum, step) => sum + lengthOf(step), 0)
 }
 
+/** Returns the range of the new text that changes touch. */
+export function changedRange(changes: Changes): [from: number, to: number] {
+  const [first] = changes
+  return [first && 'retain' in first && !first.marks ? first.retain : 0, total(changes, newLength)]
+}
+
 /** Returns a retain or delete step with another length. */
 export function resized(step: RichChange, length: number): RichChange {
   return { ...step, ['retain' in step ? 'retain' : 'delete']: length }

@@ -2,7 +2,7 @@
  * Finds the line feeds that concurrent edits have removed or doubled. Editors show the repaired text, and store it with their next edit.
  */
 
-import { dotText } from '../core/clock/dot'
+import { type Dot, dotText } from '../core/clock/dot'
 import type { Json } from '../core/codec/value'
 import type { Format } from '../types/sequences/rich-text/mark-lookup'
 import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
@@ -11,28 +11,25 @@ import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
 import { dotAtIndex } from '../types/sequences/span-tree'
 import { isLineStart } from '../types/sequences/text/pairs'
-import { type Changes, newLength, total } from './changes'
+import type { Changes } from './changes'
 
-/** A step that may insert a line feed with a given id. */
-export type Repair = RichChange & { readonly line?: string }
+/** A step that may insert a line feed with a given id, right after a deleted one. */
+export type Repair = RichChange & { readonly line?: string; readonly after?: Dot }
 
 /** The name of the operation on a line feed that several users may store. Its value is the id of the line. */
 export const standInName = '\x1fstandIn'
 
-/** Returns the formats of the range that changes touched, and of one more character on each side. */
-export function formatsUnder(tools: DocumentTools, state: RichTextState, changes: Changes): readonly Format[] {
-  const [first] = changes
-  const from = first && 'retain' in first && !first.marks ? Math.max(first.retain - 1, 0) : 0
-  const to = Math.min(total(changes, newLength) + 1, state[0].root.visible)
-  return from < to ? tools.formatsIn(state, from, to) : []
+/** Returns the formats of a range, and of one more character on each side. */
+export function formatsNear(tools: DocumentTools, state: RichTextState, from: number, to: number): readonly Format[] {
+  return tools.formatsIn(state, Math.max(from - 1, 0), Math.min(to + 1, state[0].root.visible))
 }
 
-/** Returns the repairs near some changes, as steps over the stored text. */
-export function repairsNear(tools: DocumentTools, state: RichTextState, changes: Changes): Changes {
+/** Returns the repairs near a range, as steps over the stored text. */
+export function repairsNear(tools: DocumentTools, state: RichTextState, start: number, end: number): Changes {
   const [text] = state
   const repairs: Repair[] = []
   let at = 0
-  for (const { to, winners } of formatsUnder(tools, state, changes)) {
+  for (const { to, winners } of formatsNear(tools, state, start, end)) {
     const deleted = opNamed(winners, deletedName)
     const line = opNamed(winners, standInName)?.value
     if (!isLineStart(text, to)) {
@@ -41,7 +38,7 @@ export function repairsNear(tools: DocumentTools, state: RichTextState, changes:
       const block: Json = Object(deleted.value)[0]
       repairs.push(
         { retain: to - at },
-        { insert: '\n', marks: block ? { block } : {}, line: dotText(deleted.end) },
+        { insert: '\n', marks: block ? { block } : {}, line: dotText(deleted.end), after: deleted.end },
       )
     } else if (
       // Several users have stored the same line feed, or an undo has restored the one that it replaces.

@@ -6,24 +6,26 @@
 
 import { type Dot, dotText } from '../core/clock/dot'
 import type { Json } from '../core/codec/value'
+import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { OpenRich } from '../types/sequences/rich-text/rich-edit'
 import { dotAtIndex } from '../types/sequences/span-tree'
 import { isLineStart, lineFeedFrom } from '../types/sequences/text/pairs'
 import type { TextEdit, TextState } from '../types/sequences/text/text'
 import { textBetween } from '../types/sequences/text/text-value'
-import { type Changes, moved, newLength, oldLength } from './changes'
-import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
-import { formatsUnder, type Repair, standInName } from './document-repairs'
+import { type Changes, changedRange, moved, newLength, oldLength } from './changes'
+import { formatsNear, type Repair, standInName } from './document-repairs'
 
 /** Returns methods that put a deleted spacer at the start of each new line. */
-export function spaced(tools: DocumentTools, edit: OpenRich): TextEdit {
+export function spaced(tools: DocumentTools, edit: OpenRich, changes: readonly Repair[]): TextEdit {
+  const edges = changes.flatMap(step => step.after ?? [])
   const insert: TextEdit['insert'] = (at, text) => {
     const end = text.lastIndexOf('\n') + 1
     if (end > 0) {
-      const isWhole = isLineStart(edit.scope.peek()[0], at)
+      const [[now], edge] = [edit.scope.peek(), edges.shift()]
+      const isWhole = isLineStart(now, at)
       const lines = (isWhole ? ' ' : '') + text.slice(0, end).replaceAll('\n', '\n ')
-      if (isWhole) tools.insertAhead(edit, at, lines)
+      if (edge || isWhole) tools.insertAfter(edit, edge ?? (at > 0 ? dotAtIndex(now, at - 1) : undefined), lines)
       else edit.insert(at, lines)
       for (let i = lines.length; i--; ) if (i ? lines[i - 1] === '\n' : isWhole) edit.delete(at + i)
     }
@@ -56,7 +58,6 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
 
   const state = edit.scope.read()
   const [text] = state
-  const idAt = (index: number, within = text): string => dotText(dotAtIndex(within, index))
   const setLine = (index: number, line: string, base?: Json): void =>
     tools.mergeMark(edit, index, index + 1, 'block', edit.marksAt(index).block ?? null, [line, base])
   let [oldEnd, newEnd] = [-1, -1]
@@ -70,7 +71,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     oldEnd = lineFeedFrom(old, from, 1)
     newEnd = lineFeedFrom(text, at, 1)
     if (newEnd === text.root.visible) break
-    const id = idAt(oldEnd, old)
+    const id = tools.lineId(old, oldEnd)
     const [line = id, base] = tools.originOf(tools.winnersOf(before, oldEnd))
     setLine(newEnd, line, base)
     // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
@@ -79,14 +80,14 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     if (
       rest > newEnd &&
       rest < text.root.visible &&
-      idAt(rest) === id &&
+      tools.lineId(text, rest) === id &&
       first.id === last.id &&
       first.counter <= last.counter
     )
-      setLine(rest, idAt(newEnd))
+      setLine(rest, tools.lineId(text, newEnd))
   }
   // What this user wrote or joined is not a deleted line.
-  for (const { from, to, winners } of formatsUnder(tools, state, changes))
+  for (const { from, to, winners } of formatsNear(tools, state, ...changedRange(changes)))
     if (opNamed(winners, deletedName))
       tools.markDeleted(
         edit,

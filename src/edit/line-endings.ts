@@ -9,7 +9,7 @@ import { type TextModel, textOf } from './text-model'
 
 /** A model whose positions may differ from those of the stored text. */
 export interface ShownModel extends TextModel {
-  repairs(older: unknown, newer: unknown): Changes
+  repairs(state: unknown, from: number, to: number): Changes
   toStored(state: unknown, position: number): number
   toShown(state: unknown, position: number): number
 }
@@ -47,7 +47,7 @@ export function hidingReturns(model: TextModel): ShownModel {
     toShown,
     length: state => toShown(state, model.length(state)),
     changes: (older, newer) => mapped(model.changes(older, newer), older, toShown, newer),
-    repairs: (older, newer) => mapped(model.repairs?.(older, newer) ?? [], newer, toShown),
+    repairs: (state, from, to) => mapped(model.repairs?.(state, from, toStored(state, to)) ?? [], state, toShown),
     write: (edit, changes, read) => model.write(edit, hasReturns ? mapped(changes, read(), toStored) : changes, read),
   }
 }

@@ -65,7 +65,7 @@ export function richModel(
         tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
       }
       const run = (): boolean => {
-        const isExact = plainModel.write(tools ? spaced(tools, edit) : edit, changes, read)
+        const isExact = plainModel.write(tools ? spaced(tools, edit, changes) : edit, changes, read)
         return richChanges
           ? writeMarks(edit, changes, isSupported, setMark) && isExact
           : isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
@@ -85,14 +85,7 @@ export function richModel(
           wasOpenEnded ? { delete: 1 } : { insert: '\n' },
         ]
       },
-      repairs: (older, newer) =>
-        tools
-          ? repairsNear(
-              tools,
-              newer as RichTextState,
-              older && richChanges ? richChanges(older, newer) : [{ retain: length(newer), marks: {} }],
-            ).map(shown)
-          : [],
+      repairs: (state, from, to) => (tools ? repairsNear(tools, state as RichTextState, from, to).map(shown) : []),
       write(given, changes, read) {
         const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())

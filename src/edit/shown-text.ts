@@ -14,7 +14,7 @@ import type { TextEdit } from '../types/sequences/text/text'
 import type { StructState } from '../types/struct'
 import type { EditorAdapter } from './adapter'
 import type { StableSelection, TextSelection } from './carets'
-import { type Changes, checkChanges, moved, newLength, oldLength, total, transformed } from './changes'
+import { type Changes, changedRange, checkChanges, moved, newLength, oldLength, total, transformed } from './changes'
 import { classScope, classState, editAt, partAt } from './field'
 import { hidingReturns, withLineFeeds } from './line-endings'
 import { isText, marksOf, plainModel, textOf } from './text-model'
@@ -48,7 +48,7 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   /** The editor's content, after `waiting`, is this state with `repairs`. */
   let base = read()
   const content = trimmed(model.changes(undefined, base))
-  let repairs = model.repairs(undefined, base)
+  let repairs = model.repairs(base, 0, Infinity)
   let waiting = [repairs]
   let length = model.length(base)
   /** `inexact`: the editor has other characters or marks, at the right positions. `lost`: its positions mean nothing. */
@@ -59,14 +59,16 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   function catchUp(): void {
     const now = read()
     if (now !== base) {
-      waiting.push(inverted(repairs), model.changes(base, now))
-      moveTo(now)
+      const changes = model.changes(base, now)
+      waiting.push(inverted(repairs), changes)
+      moveTo(now, changes)
     }
     if (waiting.reduce(lengthAfter, length) !== shownLength()) drift = 'lost'
   }
 
-  function moveTo(state: unknown): void {
-    repairs = model.repairs(repairs.length > 0 ? undefined : base, state)
+  function moveTo(state: unknown, changes: Changes): void {
+    const [from, to] = repairs.length > 0 ? [0, Infinity] : changedRange(changes)
+    repairs = model.repairs(state, from, to)
     waiting.push(repairs)
     base = state
   }
@@ -97,7 +99,7 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
           if (repairs.length > 0) model.write(text, repairs, readEdited)
           if (!model.write(text, trimmed(changes), readEdited)) drift = 'inexact'
           // Listeners may change the text again before `change` returns.
-          moveTo(readEdited())
+          moveTo(readEdited(), changes)
         })
       } catch (error) {
         drift = 'lost'

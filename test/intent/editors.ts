@@ -80,7 +80,9 @@ const callout = Node.create({
 
 export function tiptapOn(handle: TextHandle, starter = StarterKit): Editor {
   const align = TextAlign.configure({ types: ['heading', 'paragraph'] })
-  return new Editor({ extensions: [starter, ...kit.slice(1), TaskList, TaskItem, align, TextStyleKit, comment, callout, tiptap(handle)] })
+  return new Editor({
+    extensions: [starter, ...kit.slice(1), TaskList, TaskItem, align, TextStyleKit, comment, callout, tiptap(handle)],
+  })
 }
 
 /** What ProseMirror and Tiptap do with transactions alone. */
@@ -208,7 +210,13 @@ function lexicalDriver(handle: TextHandle): Driver {
     heading: word => update(word, () => $block(word).replace($createHeadingNode('h2'), true)),
     quote: word => update(word, () => $block(word).replace($createQuoteNode(), true)),
     align: word => update(word, () => editor.dispatchCommand(lexical.FORMAT_ELEMENT_COMMAND, 'center')),
-    tick: word => update(word, () => $node(word).getParents().find(node => node instanceof ListItemNode)?.setChecked(true)),
+    tick: word =>
+      update(word, () =>
+        $node(word)
+          .getParents()
+          .find(node => node instanceof ListItemNode)
+          ?.setChecked(true),
+      ),
     number: word => update(word, () => $insertList('number')),
     color: word => style(word, 'color: red;'),
     size: word => style(word, 'font-size: 18px;'),
@@ -226,7 +234,14 @@ function lexicalDriver(handle: TextHandle): Driver {
     mergeCells: (from, to) =>
       update(from, () => tables.$mergeCells([from, to].map(word => tables.$findCellNode($node(word)) as never))),
     undo: binding.undo,
-    lines: () => editor.read(() => lexical.$getRoot().getTextContent().split(/[\n\ufffc]/).filter(Boolean)),
+    lines: () =>
+      editor.read(() =>
+        lexical
+          .$getRoot()
+          .getTextContent()
+          .split(/[\n\ufffc]/)
+          .filter(Boolean),
+      ),
     destroy: binding.destroy,
   }
 }
@@ -234,7 +249,8 @@ function lexicalDriver(handle: TextHandle): Driver {
 function quillDriver(handle: TextHandle): Driver {
   const quill = new Quill(document.body.appendChild(document.createElement('div')))
   const binding = bindQuill(handle, quill)
-  const text = () => quill.getContents().reduce((all, { insert }) => all + (typeof insert === 'string' ? insert : '\n'), '')
+  const text = () =>
+    quill.getContents().reduce((all, { insert }) => all + (typeof insert === 'string' ? insert : '\n'), '')
   const at = (word: string) => text().indexOf(word)
   const line = (word: string, name: string, value: unknown) => quill.formatLine(at(word), 0, name, value, 'user')
   const press = (key: string, index: number) => {
@@ -263,4 +279,9 @@ function quillDriver(handle: TextHandle): Driver {
   }
 }
 
-export const drivers = { tiptap: tiptapDriver, proseMirror: proseMirrorDriver, lexical: lexicalDriver, quill: quillDriver }
+export const drivers = {
+  tiptap: tiptapDriver,
+  proseMirror: proseMirrorDriver,
+  lexical: lexicalDriver,
+  quill: quillDriver,
+}

@@ -1,15 +1,75 @@
 // @vitest-environment happy-dom
 
+import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { indexBeside } from '../../src/types/sequences/cursor'
+import type { DocumentTools } from '../../src/types/sequences/rich-text/rich-document'
+import { isDeep } from '../support/depth'
 import { drivers } from './editors'
 import { laws } from './laws'
-import { faultsOf } from './run'
+import { faultsOf, type Page } from './run'
 
-describe.each(Object.keys(drivers) as (keyof typeof drivers)[])('%s', editor => {
+type Law = keyof typeof laws
+
+const editors = Object.keys(drivers) as (keyof typeof drivers)[]
+
+describe.each(isDeep ? editors : editors.slice(0, 1))('%s', editor => {
   describe.each(Object.entries(laws))('%s', (_, cases) => {
     for (const each of cases)
-      test(each[0], async ({ skip }) => {
-        for (const names of ['ab', 'ba']) expect((await faultsOf(each, editor, names)) ?? skip(), names).toEqual([])
+      test(each[0], async () => {
+        for (const names of ['ab', 'ba']) {
+          const faults = await faultsOf(each, editor, names)
+          expect(faults ?? (editor === 'tiptap' ? 'not run' : []), names).toEqual([])
+        }
       })
   })
+})
+
+describe.each(isDeep ? editors.slice(0, 3) : [])('%s, where the type lets comments overlap', editor => {
+  for (const each of Object.values(laws).flat())
+    if (each[0].includes('comment'))
+      test(each[0], async () => {
+        expect(await faultsOf(each, editor, 'ab', richDocument({ mark: { overlaps: true } }))).toEqual([])
+      })
+})
+
+const [format, attributes, text] = Object.keys(laws) as [Law, Law, Law]
+
+const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][] = [
+  ['a split or joined line gets a new id', format, () => ({ originOf: () => ['other', undefined] })],
+  [
+    'a mark is written as a whole',
+    attributes,
+    () => ({
+      mergeMark: (edit, from, to, name, value) =>
+        value === null ? edit.unmark(from, to, name) : edit.mark(from, to, name, value),
+    }),
+  ],
+  [
+    'comments are one value',
+    attributes,
+    ({ mergeMark }) => ({
+      mergeMark: (edit, from, to, name, value, merging) =>
+        mergeMark(edit, from, to, name, value, merging === 'set' ? undefined : merging),
+    }),
+  ],
+  ['a line feed that two users store counts twice', attributes, () => ({ writeRange: () => undefined as never })],
+  ['a deleted line leaves no mark', text, () => ({ markDeleted() {} })],
+  [
+    'a new line goes behind the spacer',
+    text,
+    () => ({
+      insertAfter: (edit, dot, lines) =>
+        edit.insert(dot ? (indexBeside(edit.scope.read()[0], dot, true) as number) : 0, lines),
+    }),
+  ],
+]
+
+test.runIf(isDeep).each(mutants)('the laws notice if %s', async (_, law, broken) => {
+  const type = richDocument() as Page & { tools: DocumentTools }
+  const mutant = { ...type, tools: { ...type.tools, ...broken(type.tools) } }
+  for (const each of laws[law])
+    for (const names of ['ab', 'ba'])
+      if ((await faultsOf(each, 'tiptap', names, mutant))?.[0]?.startsWith('the document is')) return
+  expect.unreachable('no case failed')
 })

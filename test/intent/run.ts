@@ -1,9 +1,9 @@
 // Runs a case of a law in two editors.
 
 import StarterKit from '@tiptap/starter-kit'
-import type { Node } from 'prosemirror-model'
 import { causal, richDocument } from 'meldkit'
 import { open } from 'meldkit/store'
+import type { Node } from 'prosemirror-model'
 import { onTestFinished } from 'vitest'
 import { systemClock } from '../../src/store/platform'
 import { type Commands, type Driver, drivers, tiptapOn } from './editors'
@@ -25,7 +25,9 @@ function outline(node: Node, prefix: readonly unknown[] = []): string {
   const name = node.type.name
   const signs = { heading: '#', blockquote: '>', orderedList: '1.', bulletList: '-', taskItem: checked ? '[x]' : '[ ]' }
   const own = [...prefix, Object(signs)[name], tone, textAlign, alt, title]
-  const values = node.marks.flatMap(({ attrs }) => [attrs.ids, attrs.color, attrs.fontSize, attrs.href, attrs.title].flat())
+  const values = node.marks.flatMap(({ attrs }) =>
+    [attrs.ids, attrs.color, attrs.fontSize, attrs.href, attrs.title].flat(),
+  )
   if (node.isText) return node.text + (node.marks.length > 0 ? `{${values.filter(Boolean).sort().join(' ')}}` : '')
   const parts = node.children.map(child => outline(child, own))
   if (node.isTextblock || node.isLeaf) return [...own, parts.join('')].filter(Boolean).join(' ')
@@ -33,11 +35,14 @@ function outline(node: Node, prefix: readonly unknown[] = []): string {
 }
 
 /** Opens a document for two users. Without a name of an editor, both have Tiptap. */
-export async function users(html: string, editor: keyof typeof drivers = 'tiptap', names = 'ab', type = richDocument()) {
+export async function users(
+  html: string,
+  editor: keyof typeof drivers = 'tiptap',
+  names = 'ab',
+  type = richDocument(),
+) {
   const clock = { ...systemClock, wallMs: () => 1e12 + nowMs, monotonicMs: () => nowMs }
-  const stores = await Promise.all(
-    [...names, 'm'].map(replica => open({ page: causal(type) }, { replica, clock })),
-  )
+  const stores = await Promise.all([...names, 'm'].map(replica => open({ page: causal(type) }, { replica, clock })))
   const [a, b, reader] = stores as [(typeof stores)[0], (typeof stores)[0], (typeof stores)[0]]
   const view = tiptapOn(reader.page, StarterKit.configure({ trailingNode: false }))
   view.commands.setContent(html)
@@ -45,9 +50,7 @@ export async function users(html: string, editor: keyof typeof drivers = 'tiptap
     await tick()
     for (const bytes of stores.map(store => store.export())) for (const store of stores) store.import(bytes)
     await tick()
-    return outline(view.state.doc)
-      .replace(/ +/g, ' ')
-      .trim()
+    return outline(view.state.doc).replace(/ +/g, ' ').trim()
   }
   await exchange()
   const [ann, bob] = [a, b].map(store => drivers[editor](store.page)) as [Required<Driver>, Required<Driver>]

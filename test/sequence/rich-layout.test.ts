@@ -23,8 +23,9 @@ import { expect, test } from 'vitest'
 import { changeInScope } from '../../src/replica/change'
 import { type Marks, marksFrom } from '../../src/types/sequences/rich-text/mark-lookup'
 import { anchorAt, markOp } from '../../src/types/sequences/rich-text/mark-op'
-import { eachStretch, indexMarks } from '../../src/types/sequences/rich-text/mark-walk'
+import { indexMarks, placesOfMarks } from '../../src/types/sequences/rich-text/mark-walk'
 import { writeOp } from '../../src/types/sequences/rich-text/rich-state'
+import { eachSpan } from '../../src/types/sequences/span-tree'
 import { applyRich, richEdits } from '../arbitraries/rich-text'
 import { byDepth } from '../support/depth'
 
@@ -37,8 +38,15 @@ const unitsOf = (text: string, marks: Marks = {}): Unit[] => text.split('').map(
 function walked([text, marks]: RichTextState): Unit[] {
   const index = indexMarks(marks)
   const units: Unit[] = []
-  eachStretch(text.root, index, ({ isLive, content }, from, to, active) => {
-    if (isLive) units.push(...unitsOf(content!.slice(from, to), marksFrom(active.map(op => index.ops[op]!))))
+  const { starts, ends } = placesOfMarks(text.root, index)
+  let place = 0
+  eachSpan(text.root, ({ isLive, content, length }) => {
+    for (let i = 0; i < length; i++, place += 2)
+      if (isLive)
+        units.push({
+          text: content![i]!,
+          marks: marksFrom(index.ops.filter((_, op) => starts[op]! <= place && place < ends[op]!)),
+        })
   })
   return units
 }

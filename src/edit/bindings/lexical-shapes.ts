@@ -178,7 +178,8 @@ export function textJson(marks: Values): Values {
 /** Returns the inline element for a mark, if there could be one. */
 export function wrapperJson(name: string, value: Json): NodeJson | undefined {
   const attrs = Object([value].flat()[0])
-  if (name !== 'link') return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf([value]) } : attrs })
+  if (name !== 'link')
+    return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf([value]) } : attrs })
   const { href, auto, ...others } = typeof value === 'string' ? { href: value } : Object(value)
   const type = auto && $getEditor()._nodes.has('autolink') ? 'autolink' : name
   return typeof href === 'string' ? { rel: 'noreferrer', ...others, type, url: href } : undefined

@@ -3,11 +3,11 @@
  */
 
 import { invariant, show } from '../../core/base/error'
-import { dot, dotText } from '../../core/clock/dot'
-import { edit, runsOf } from './editor'
+import { type Dot, dot, dotText } from '../../core/clock/dot'
+import { getOf } from '../../core/clock/replica-map'
 import { findRun } from './run-index'
 import type { Content } from './span'
-import { dotAtIndex, type Node, type Path, seekElement, spanAt } from './span-tree'
+import { dotAtIndex, indexAtPath, type Path, pathIn, seekElement, spanAt } from './span-tree'
 import type { SequenceState } from './state'
 
 // A type, not an interface, so that it is assignable to `Json`.
@@ -43,23 +43,19 @@ export function indexOf<C extends Content>(state: SequenceState<C>, { side, dot:
     () => `Cursor: expected a dot such as "3@alice" or null, got ${show(text)}.`,
   )
   const split = text.indexOf('@')
-  const { id, counter } = dot(text.slice(split + 1), Number(text.slice(0, split)))
-  const editor = edit(state, null)
-  const run = findRun(runsOf(editor, id), counter)
-  if (run === undefined || !seekElement(editor.path, run, counter - run.start)) return undefined
-  const index = indexAtPath(editor.path)
-  return side === 'after' && spanAt(editor.path).isLive ? index + 1 : index
+  return indexBeside(state, dot(text.slice(split + 1), Number(text.slice(0, split))), side === 'after')
 }
 
-/** The index of the element at a path, or of the gap where it was deleted. O(log n) with a fan-out of 32. */
-export function indexAtPath<C>(path: Path<C>): number {
-  const { nodes, at, depth, within } = path
-  let index = 0
-  for (let level = 0; level < depth; level++) {
-    const { kids } = nodes[level] as Node<C>
-    for (let i = 0; i < (at[level] as number); i++) index += (kids[i] as Node<C>).visible
-  }
-  const { spans } = nodes[depth] as Node<C>
-  for (let i = 0; i < (at[depth] as number); i++) if (spans[i]?.isLive) index += spans[i]?.length ?? 0
-  return spanAt(path).isLive ? index + within : index
+/** Returns the path to an element, which may be a tombstone; undefined if the state lacks it. O(log n). */
+export function pathTo<C extends Content>(state: SequenceState<C>, { id, counter }: Dot): Path<C> | undefined {
+  const runs = getOf(state.writerLogs, id)?.runs
+  const run = runs && findRun(runs, counter)
+  const path = pathIn(state.root, null)
+  return run && seekElement(path, run, counter - run.start) ? path : undefined
+}
+
+/** Returns the index before or after an element. */
+export function indexBeside<C extends Content>(state: SequenceState<C>, at: Dot, isAfter: boolean): number | undefined {
+  const path = pathTo(state, at)
+  return path && indexAtPath(path) + Number(isAfter && spanAt(path).isLive)
 }

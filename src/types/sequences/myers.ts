@@ -15,14 +15,12 @@ export interface Replacement {
   readonly to: number
 }
 
-/** How many insertions and deletions are looked for. */
-const editsMax = 200
-
-/** The replacements that lead from one sequence to another, ascending. */
+/** The replacements that lead from one sequence to another, ascending. It looks for at most `editsMax` insertions and deletions. */
 export function replacements(
   oldLength: number,
   newLength: number,
   isSame: (old: number, next: number) => boolean,
+  editsMax = 200,
 ): readonly Replacement[] {
   let start = 0
   const shorter = Math.min(oldLength, newLength)
@@ -34,7 +32,7 @@ export function replacements(
   if (n === 0 && m === 0) return []
   const whole: Replacement = { at: start, removed: n, from: start, to: start + m }
   if (n === 0 || m === 0) return [whole]
-  return middle(n, m, (i, j) => isSame(start + i, start + j), start) ?? [whole]
+  return middle(n, m, (i, j) => isSame(start + i, start + j), start, editsMax) ?? [whole]
 }
 
 /** The script for a middle, or undefined beyond the bound. */
@@ -43,6 +41,7 @@ function middle(
   m: number,
   isSame: (old: number, next: number) => boolean,
   shift: number,
+  editsMax: number,
 ): Replacement[] | undefined {
   const most = Math.min(n + m, editsMax)
   const size = 2 * most + 2

@@ -13,9 +13,8 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
-import { indexAtPath } from '../cursor'
 import { edit, isFound } from '../editor'
-import { spanAt } from '../span-tree'
+import { indexAtPath, spanAt } from '../span-tree'
 import { elementsOf, type MovableListState, placeOf, positionOf, type Slots, slotsOf } from './movable-state'
 
 type Sorted = BTree<Dot, null>

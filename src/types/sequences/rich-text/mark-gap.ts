@@ -5,21 +5,22 @@
  * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the tombstones.
  */
 
+import type { Dot } from '../../../core/clock/dot'
 import type { Json } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
-import { type Path, pathIn, seekGap, seekIndex, spanAt } from '../span-tree'
+import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
-import { atStart, contestOf, layoutOf, probeAt } from './mark-layout'
+import { contestOf, layoutOf, probeOf } from './mark-layout'
 import { marksFrom, probeOfIndex } from './mark-lookup'
-import { type Anchor, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
-import { isWithinRange, type Located, locate } from './mark-range'
+import { type Anchor, anchorAt, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
+import { isWithinRange } from './mark-range'
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
 
 /** A row of tombstones with anchors in it. */
 interface MarkedGap {
   /** The element behind which text has the right marks by itself; undefined for the start. */
-  readonly edge: Located | undefined
+  readonly edge: Dot | undefined
   /** Those marks, without the overlapping ones. */
   readonly values: Readonly<Record<string, Json>>
   /** True if other overlapping marks apply behind the row. */
@@ -32,13 +33,13 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
   if (size === 0 || !Number.isInteger(index) || index < 0 || index > root.visible) return undefined
   const path = pathIn(root, null)
   if (!seekGap(path, index) || spanAt(path).isLive) return undefined
-  const last = locatedAt(path)
+  const last = dotAtPath(path)
   const state = scope.read()
   const { tree } = layoutOf(state)
-  if (index > 0) seekIndex(path, index - 1)
-  const edge = index > 0 ? (edgeBefore(state, index) ?? locatedAt(path)) : undefined
-  const near = winnersAt(tree, edge ? probeAt(state[0], edge, 1) : atStart)
-  const far = winnersAt(tree, probeAt(state[0], last, 1))
+  const edge = index > 0 ? (edgeBefore(state, index) ?? dotAtIndex(state[0], index - 1)) : undefined
+  const behind = (dot: Dot | undefined): readonly MarkEntry[] =>
+    winnersAt(tree, probeOf(state[0], dot ? anchorAt(dot, true) : null) as Probe)
+  const [near, far] = [behind(edge), behind(last)]
   if (near === far) return undefined
   return {
     edge,
@@ -47,18 +48,13 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
   }
 }
 
-function locatedAt(path: Path<string>): Located {
-  const { run, offset } = spanAt(path)
-  return { run, offset: offset + path.within }
-}
-
 /**
  * Returns the last tombstone in a gap after which a mark on a neighbour begins or ends. Before it, a link would grow.
  *
  * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches text that shows, and no later
  * one covers all of it. So text never hangs on a tombstone that a compaction drops. O(log n) for each anchor in the gap.
  */
-function edgeBefore(state: RichTextState, index: number): Located | undefined {
+function edgeBefore(state: RichTextState, index: number): Dot | undefined {
   const [text] = state
   const left = probeOfIndex(text, index - 1)
   const right = index < text.root.visible ? probeOfIndex(text, index) : null
@@ -68,7 +64,7 @@ function edgeBefore(state: RichTextState, index: number): Located | undefined {
     if (anchor?.isAfter && entriesOf(anchored).some(reaches)) edge = anchor
     return undefined
   })
-  return edge && locate(text, edge)
+  return edge
 }
 
 /** Returns true if an operation covers an element, and is neither ended nor within a later one. */

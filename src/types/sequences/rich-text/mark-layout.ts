@@ -71,7 +71,7 @@ export function probeAt({ writerLogs }: TextState, { run, offset }: Located, sid
 }
 
 /** The position at the start of the text. */
-export const atStart: Probe = anchor => (anchor === null ? 0 : 1)
+const atStart: Probe = anchor => (anchor === null ? 0 : 1)
 
 /** The position of an anchor, where null is the start of the text. Undefined if the text lacks its element. */
 export function probeOf(text: TextState, anchor: Anchor | null): Probe | undefined {
@@ -139,6 +139,13 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
 export function contestOf(entry: MarkEntry): unknown {
   const { name, overlaps } = entry.value as MarkOp
   return overlaps ? entry : name
+}
+
+/** Groups operations by their contest, in the given order. */
+export function contestsOf(entries: Iterable<MarkEntry>): Map<unknown, MarkEntry[]> {
+  const contests = new Map<unknown, MarkEntry[]>()
+  for (const entry of entries) contests.get(contestOf(entry))?.push(entry) ?? contests.set(contestOf(entry), [entry])
+  return contests
 }
 
 function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly MarkEntry[] {

@@ -1,17 +1,16 @@
 /**
  * Reads the marks of a rich text by index, from its layout.
  */
-import { getOf } from '../../../core/clock/replica-map'
 import { type Json, recordOf } from '../../../core/codec/value'
-import { indexAtPath } from '../cursor'
-import { findRun } from '../run-index'
-import { pathIn, seekElement, seekIndex, spanAt } from '../span-tree'
+import { indexBeside } from '../cursor'
+import { pathIn, seekIndex } from '../span-tree'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { mergedValue } from './mark-fields'
 import { layoutOf, probeAt } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
+import { locatedAt } from './mark-range'
 import type { RichTextState } from './rich-state'
 
 /** The marks of one character, by name. */
@@ -69,8 +68,9 @@ export interface Format {
   readonly winners: readonly MarkEntry[]
 }
 
-/** Divides a non-empty range at its boundaries. O(log n) for each of them. */
+/** Divides a range at its boundaries. O(log n) for each of them. */
 export function formatsIn(state: RichTextState, start: number, end: number): readonly Format[] {
+  if (start >= end) return []
   const [text] = state
   const formats: Format[] = []
   let from = start
@@ -88,19 +88,14 @@ export function formatsIn(state: RichTextState, start: number, end: number): rea
 }
 
 /** Returns the index of an anchor; undefined if it is not in the text. A surrogate pair goes with its first half. */
-export function indexOfAnchor(text: TextState, { id, counter, isAfter }: Anchor): number | undefined {
-  const runs = getOf(text.writerLogs, id)?.runs
-  const run = runs && findRun(runs, counter)
-  const path = pathIn(text.root, null)
-  if (run === undefined || !seekElement(path, run, counter - run.start)) return undefined
-  const index = indexAtPath(path) + Number(isAfter && spanAt(path).isLive)
-  return index + Number(cutsPair(text, index))
+export function indexOfAnchor(text: TextState, anchor: Anchor): number | undefined {
+  const index = indexBeside(text, anchor, anchor.isAfter)
+  return index && index + Number(cutsPair(text, index))
 }
 
 /** The position of the unit with an index. */
 export function probeOfIndex(text: TextState, index: number): Probe {
   const path = pathIn(text.root, null)
   seekIndex(path, index)
-  const { run, offset } = spanAt(path)
-  return probeAt(text, { run, offset: offset + path.within }, 0)
+  return probeAt(text, locatedAt(path), 0)
 }

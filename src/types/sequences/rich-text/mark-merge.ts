@@ -4,10 +4,12 @@
 import { dotText } from '../../../core/clock/dot'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
+import { hashKey } from '../../../core/collections/key'
 import { dotAtIndex } from '../span-tree'
 import { lineFeedFrom } from '../text/pairs'
+import type { TextState } from '../text/text'
 import { type Fields, fieldsOf, type Origin, originOf, patched } from './mark-fields'
-import { formatsIn, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { formatsIn, type Marks, marksFrom, valueIn, winnersOf } from './mark-lookup'
 import { labelOf, type MarkEntry, markOp, type Rule, separator } from './mark-op'
 import { type MarkRange, rangeOf } from './mark-range'
 import type { OpenRich } from './rich-edit'
@@ -20,6 +22,11 @@ const tight: Rule = { grows: 'none' }
 
 /** Matches the paths that hold fields: the mark, its attributes, its parents, and their attributes. */
 const groups = /^(attrs|parents(\n.+(\nattrs)?)?)?$/
+
+/** Returns the id that a line has until it continues another one. It only has to differ from those of its neighbours. */
+export function lineId(text: TextState, lineFeed: number): string {
+  return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
+}
 
 /** Gives a range the value of a mark, or null to remove it. For `block` and `embed`, the range is one character. */
 export function mergeMark(
@@ -57,7 +64,7 @@ export function mergeMark(
   /** Returns false if patches cannot express the value. */
   function writePatches(range: MarkRange, at: number): boolean {
     const [known, base = fieldsOf(name, value), hasNote] = adopted ?? originOf(winnersAt(at), name)
-    const line = isBlock ? (known ?? dotText(dotAtIndex(text, at))) : ''
+    const line = isBlock ? (known ?? lineId(text, at)) : ''
     const origin = [line, (isSet && !hasNote ? asFields(base) : base) as Json] as const
     write(range, [origin[1], labelOf(write(range, value, [name]))], [name, line])
     if (adopted) write(range, line, ['', name])
@@ -66,9 +73,9 @@ export function mergeMark(
       const target = parent && !parent.includes('Item') ? '' : line
       // A concurrent change of the nesting may keep a parent that this one removes.
       if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
+      const [older, newer] = [was, now].map(part => ({ __proto__: null, ...(part as Marks) })) as [Marks, Marks]
       if (groups.test(path.join('\n')))
-        for (const key in { ...(was as object), ...(now as object) })
-          patch(Object(was)[key], Object(now)[key], ...path, key)
+        for (const key in { ...older, ...newer }) patch(older[key], newer[key], ...path, key)
       else write(isBlock ? reach(target) : range, now === undefined ? [] : [now], [name, target, ...path])
     }
     patch(patched(winnersAt(at), name, origin), wanted)

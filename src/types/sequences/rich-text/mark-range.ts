@@ -7,10 +7,9 @@
  */
 
 import type { Dot } from '../../../core/clock/dot'
-import { getOf } from '../../../core/clock/replica-map'
+import { pathTo } from '../cursor'
 import { comparePositions, type Run } from '../run'
-import { findRun } from '../run-index'
-import { dotAtIndex, pathIn, seekElement } from '../span-tree'
+import { dotAtIndex, type Path, spanAt } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkOp, type MarkRule } from './mark-op'
 
@@ -38,11 +37,15 @@ export interface Located {
 }
 
 /** Where an element is, tombstones included; undefined when it is not placed. O(log n). */
-export function locate(state: TextState, { id, counter }: Dot): Located | undefined {
-  const runs = getOf(state.writerLogs, id)?.runs
-  const run = runs && findRun(runs, counter)
-  if (run === undefined || !seekElement(pathIn(state.root, null), run, counter - run.start)) return undefined
-  return { run, offset: counter - run.start }
+export function locate(state: TextState, dot: Dot): Located | undefined {
+  const path = pathTo(state, dot)
+  return path && locatedAt(path)
+}
+
+/** Returns the element that a path points at. */
+export function locatedAt(path: Path<string>): Located {
+  const { run, offset } = spanAt(path)
+  return { run, offset: offset + path.within }
 }
 
 /** Whether the range of one operation lies within that of another; not where anchors are missing. O(log n). */
@@ -64,7 +67,7 @@ type Place = -1 | 1 | (Located & Pick<Anchor, 'isAfter'>)
 export function placeOf(state: TextState, anchor: Anchor | null, edge: -1 | 1): Place | undefined {
   if (anchor === null) return edge
   const element = locate(state, anchor)
-  return element && { run: element.run, offset: element.offset, isAfter: anchor.isAfter }
+  return element && { ...element, isAfter: anchor.isAfter }
 }
 
 /** Negative if `a` comes first in the text. */

@@ -1,5 +1,5 @@
 /**
- * Which operations cover which elements: one walk over the spans, with the places of all anchors found on the way.
+ * Finds the places of all anchors in one walk over the spans.
  *
  * Anchors are looked up by the dots of each span, so nothing is sorted by position and nothing depends on indices of
  * another version. An operation whose anchors are not both here, in order, covers nothing.
@@ -9,7 +9,7 @@ import { dotText } from '../../../core/clock/dot'
 import type { ReplicaId } from '../../../core/clock/replica-id'
 import { countLeading } from '../../../core/collections/search'
 import type { DotEntry } from '../../dot-fun'
-import type { Content, Span } from '../span'
+import type { Content } from '../span'
 import { eachSpan, type Node } from '../span-tree'
 import { compareRanks, endedBy, type MarkOp, type MarkState, opsOf } from './mark-op'
 
@@ -82,51 +82,4 @@ export function placesOfMarks<C extends Content>(root: Node<C>, index: MarkIndex
       place += length
     })
   return { starts, ends }
-}
-
-/** Called with part of a span, tombstones included, and the operations that cover it: the same array while it is the same. */
-export type VisitStretch<C> = (span: Span<C>, from: number, to: number, active: readonly number[]) => void
-
-/** Visits all elements in document order, cut where marks begin or end. O(spans + anchors, times those active at one place). */
-export function eachStretch<C extends Content>(root: Node<C>, index: MarkIndex, visit: VisitStretch<C>): void {
-  const cuts = cutsOf(placesOfMarks(root, index))
-  let active: readonly number[] = []
-  let next = 0
-  let place = 0
-  eachSpan(root, span => {
-    let from = 0
-    for (; next < cuts.length && (cuts[next] as Cut).at < place + span.length; next++) {
-      const cut = cuts[next] as Cut
-      const to = cut.at - place
-      if (to > from) visit(span, from, to, active)
-      from = Math.max(from, to)
-      active = toggled(active, cut)
-    }
-    visit(span, from, span.length, active)
-    place += span.length
-  })
-}
-
-interface Cut {
-  /** The place of the first element behind it. */
-  readonly at: number
-  readonly op: number
-  readonly isStart: boolean
-}
-
-function cutsOf({ starts, ends }: MarkPlaces): Cut[] {
-  const cuts: Cut[] = []
-  starts.forEach((start, op) => {
-    const [from, to] = [Math.ceil(start / 2), Math.ceil((ends[op] as number) / 2)]
-    if (!(from < to)) return
-    cuts.push({ at: from, op, isStart: true })
-    if (to < Infinity) cuts.push({ at: to, op, isStart: false })
-  })
-  return cuts.sort((a, b) => a.at - b.at)
-}
-
-function toggled(active: readonly number[], { op, isStart }: Cut): readonly number[] {
-  if (!isStart) return active.filter(other => other !== op)
-  const at = active.findIndex(other => other > op)
-  return at < 0 ? [...active, op] : [...active.slice(0, at), op, ...active.slice(at)]
 }

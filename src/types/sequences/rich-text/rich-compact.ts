@@ -10,17 +10,17 @@ import type { CausalContext } from '../../../core/clock/causal-context'
 import { type Dot, dotText } from '../../../core/clock/dot'
 import { champDelete } from '../../../core/collections/champ'
 import { countLeading } from '../../../core/collections/search'
-import type { DotEntry } from '../../dot-fun'
 import { compactSequence } from '../compact'
 import { isSettled } from '../settled'
+import { contestsOf } from './mark-layout'
 import { indexOfAnchor } from './mark-lookup'
-import { deletedName, type MarkOp, type MarkState, opsOf, separator } from './mark-op'
-import { type MarkIndex, type MarkPlaces, placesOfMarks } from './mark-walk'
-import type { RichKind, RichTextState } from './rich-state'
+import { deletedName, type MarkEntry, type MarkOp, type MarkState, opsOf, separator } from './mark-op'
+import { indexMarks, placesOfMarks } from './mark-walk'
+import type { RichTextState } from './rich-state'
 
 /** The state without what goes; the same reference when nothing does. O(n + m log m) for m operations. */
-export function compactRich(state: RichTextState, horizon: CausalContext, kind: RichKind): RichTextState {
-  const marks = compactMarks(state, horizon, kind)
+export function compactRich(state: RichTextState, horizon: CausalContext): RichTextState {
+  const marks = compactMarks(state, horizon)
   const text = compactSequence(state[0], horizon, anchoredIn(marks))
   return text === state[0] && marks === state[1] ? state : [text, marks]
 }
@@ -29,23 +29,18 @@ function anchoredIn(marks: MarkState): Dot[] {
   return opsOf(marks).flatMap(({ value }) => [value?.start, value?.end].filter(anchor => anchor != null))
 }
 
-function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind: RichKind): MarkState {
-  const isStable = (op: DotEntry<MarkOp>): boolean => isSettled(horizon, op)
+function compactMarks([text, marks]: RichTextState, horizon: CausalContext): MarkState {
+  const isStable = (op: MarkEntry): boolean => isSettled(horizon, op)
   const gone = endedMarks(marks, isStable)
-  const index = kind.indexOf(marks)
-  const byName = new Map<string, number[]>()
-  index.ops.forEach(({ value }, op) => {
-    const name = value?.name as string
-    if (!byName.has(name)) byName.set(name, [])
-    if (value?.overlaps !== true) byName.get(name)?.push(op)
-  })
-  const places = placesOfMarks(text.root, index)
-  for (const [name, ops] of byName)
-    for (const op of idleOps(places, index, ops, isStable, byName.has(name + separator)))
-      gone.push(index.ops[op] as Dot)
+  const index = indexMarks(marks)
+  const { starts, ends } = placesOfMarks(text.root, index)
+  const places = new Map(index.ops.map((entry, op) => [entry, [starts[op], ends[op]] as Ranges[number]]))
+  const contests = contestsOf(index.ops)
+  for (const [name, ops] of contests)
+    if (typeof name === 'string')
+      for (const op of idleOps(places, ops, isStable, contests.has(name + separator))) gone.push(op)
   // Nobody can type into a deleted line any more.
-  for (const op of byName.get(deletedName) ?? []) {
-    const entry = index.ops[op] as DotEntry<MarkOp>
+  for (const entry of contests.get(deletedName) ?? []) {
     const { start, end } = entry.value as MarkOp
     if (isStable(entry) && end && indexOfAnchor(text, end) === (start ? indexOfAnchor(text, start) : 0))
       gone.push(entry)
@@ -54,7 +49,7 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext, kind
 }
 
 /** Marks that are ended for all, and what ends a mark that is not there any more. */
-function endedMarks(marks: MarkState, isStable: (op: DotEntry<MarkOp>) => boolean): Dot[] {
+function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot[] {
   const ops = opsOf(marks).filter(({ value }) => value?.overlaps === true)
   const ends = ops.filter(entry => entry.value?.value === null && isStable(entry))
   const ended = new Set(ends.map(({ value }) => dotText(value?.of as Dot)))
@@ -65,32 +60,30 @@ function endedMarks(marks: MarkState, isStable: (op: DotEntry<MarkOp>) => boolea
 
 /** Those of the operations of one name, ascending by rank, that never count again. */
 function idleOps(
-  { starts, ends }: MarkPlaces,
-  index: MarkIndex,
-  ops: readonly number[],
-  isStable: (op: DotEntry<MarkOp>) => boolean,
+  places: ReadonlyMap<MarkEntry, Ranges[number]>,
+  ops: readonly MarkEntry[],
+  isStable: (op: MarkEntry) => boolean,
   hasNotes: boolean,
-): ReadonlySet<number> {
-  const [from, to] = [(op: number) => starts[op] as number, (op: number) => ends[op] as number]
-  const entryOf = (op: number): DotEntry<MarkOp> => index.ops[op] as DotEntry<MarkOp>
-  const idle = new Set<number>()
+): ReadonlySet<MarkEntry> {
+  const idle = new Set<MarkEntry>()
   // The stable ones that no later one covers.
   const tops: Ranges = []
-  for (const op of [...ops].reverse()) {
-    if (!isStable(entryOf(op)) || Number.isNaN(from(op) + to(op))) continue
-    if (reach(tops, from(op)) >= to(op)) idle.add(op)
-    else addRange(tops, from(op), to(op))
+  for (const op of ops.toReversed()) {
+    const [from, to] = places.get(op) as Ranges[number]
+    if (!isStable(op) || Number.isNaN(from + to)) continue
+    if (reach(tops, from) >= to) idle.add(op)
+    else addRange(tops, from, to)
   }
   const below: Ranges = []
   for (const op of ops) {
     if (idle.has(op)) continue
-    const { start, end, value } = entryOf(op).value as MarkOp
+    const [from, to] = places.get(op) as Ranges[number]
+    const { start, end, value } = op.value as MarkOp
     // A note names its unmark, so that must stay.
-    const isFree =
-      !hasNotes && value === null && isStable(entryOf(op)) && start?.isAfter !== true && end?.isAfter !== true
+    const isFree = !hasNotes && value === null && isStable(op) && !start?.isAfter && !end?.isAfter
     // Where an anchor is missing, the places are not known, and it may lie anywhere.
-    if (isFree && from(op) < to(op) && reach(below, to(op) - 1) <= from(op)) idle.add(op)
-    else addRange(below, Number.isNaN(from(op)) ? -Infinity : from(op), Number.isNaN(to(op)) ? Infinity : to(op))
+    if (isFree && from < to && reach(below, to - 1) <= from) idle.add(op)
+    else addRange(below, Number.isNaN(from) ? -Infinity : from, Number.isNaN(to) ? Infinity : to)
   }
   return idle
 }

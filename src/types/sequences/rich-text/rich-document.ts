@@ -4,14 +4,24 @@
 import { InvariantError } from '../../../core/base/error'
 import type { Json } from '../../../core/codec/value'
 import { dotAtIndex } from '../span-tree'
-import { originOf } from './mark-fields'
-import { formatsIn, indexOfAnchor, marksFrom, winnersOf } from './mark-lookup'
-import { mergeMark } from './mark-merge'
-import { layoutOf, probeOf } from './mark-layout'
 import { type Probe, winnersAt } from './boundary-tree'
-import { anchorAt, opNamed, type MarkOp, deletedName, isMarkName, type MarkEntry, type MarkRules, markOp, type NameCodec } from './mark-op'
-import { locate, rangeOf } from './mark-range'
-import { insertBehindEdge, type OpenRich, writeRange } from './rich-edit'
+import { originOf } from './mark-fields'
+import { layoutOf, probeOf } from './mark-layout'
+import { formatsIn, indexOfAnchor, marksFrom, winnersOf } from './mark-lookup'
+import { lineId, mergeMark } from './mark-merge'
+import {
+  anchorAt,
+  deletedName,
+  isMarkName,
+  type MarkEntry,
+  type MarkOp,
+  type MarkRules,
+  markOp,
+  type NameCodec,
+  opNamed,
+} from './mark-op'
+import { rangeOf } from './mark-range'
+import { insertAfter, type OpenRich, writeRange } from './rich-edit'
 import { richHistory } from './rich-history'
 import { type RichTextState, writeOp } from './rich-state'
 import { checkRules, type RichText, richType } from './rich-text'
@@ -39,15 +49,12 @@ const tools = {
   formatsIn,
   indexOfAnchor,
   marksFrom,
+  lineId,
   mergeMark,
   winnersOf,
   writeRange,
   originOf: (winners: readonly MarkEntry[]) => originOf(winners, 'block'),
-  /** Inserts in front of the tombstones at an index. */
-  insertAhead({ scope, kind }: OpenRich, index: number, content: string): void {
-    const [text] = scope.peek()
-    insertBehindEdge(scope, kind, index > 0 ? locate(text, dotAtIndex(text, index - 1)) : undefined, content)
-  },
+  insertAfter,
   /** Marks a line as deleted, with all that others insert from its very start. Null removes that mark. */
   markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to: number, value: Json): void {
     const [text] = state

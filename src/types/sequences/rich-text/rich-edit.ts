@@ -3,12 +3,12 @@
  */
 
 import { InvariantError, show } from '../../../core/base/error'
+import type { Dot } from '../../../core/clock/dot'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
 import type { DotEntry } from '../../dot-fun'
-import { edit, finish, insertAtStart, insertBehind } from '../editor'
-import { seekElement } from '../span-tree'
+import { edit, finish, insertAtStart, insertBehind, isFound } from '../editor'
 import { insertDelta } from '../state'
 import { pairStart, wholeUnits } from '../text/pairs'
 import { setText, type TextEdit, textEdit, viewText } from '../text/text'
@@ -18,7 +18,7 @@ import { opsLabelled } from './mark-labels'
 import { layoutOf } from './mark-layout'
 import { formatsIn, indexOfAnchor, marksFrom, valueIn, winnersOf } from './mark-lookup'
 import { labelDot, labelOf, type MarkEntry, type MarkOp, markOp, type Rule } from './mark-op'
-import { type Located, rangeOf } from './mark-range'
+import { rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 
 /** The marks of inserted text, by name. Null means no mark. */
@@ -80,7 +80,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
     const wanted = marks === undefined ? undefined : checkMarks(kind, marks)
     const at = isInside(index, this.length) ? pairStart(scope.peek()[0], index) : index
     const gap = typeof text === 'string' && text !== '' ? markedGap(scope, at) : undefined
-    if (gap?.isBlocked === true) insertBehindEdge(scope, kind, gap.edge, wellFormed(text))
+    if (gap?.isBlocked === true) insertAfter(this, gap.edge, wellFormed(text))
     else this.plain.insert(at, text)
     const exact = wanted ?? gap?.values
     if (exact !== undefined && text !== '') markExactly(this, at, at + wellFormed(text).length, exact)
@@ -186,15 +186,10 @@ export function writeRange(
 }
 
 /** Inserts right behind an element, or at the start, in front of any tombstones there. */
-export function insertBehindEdge(
-  scope: Scope<RichTextState>,
-  kind: RichKind,
-  at: Located | undefined,
-  content: string,
-): void {
+export function insertAfter({ scope, kind }: OpenRich, at: Dot | undefined, content: string): void {
   const within = textScope(scope, kind)
   const editor = edit(within.peek(), within.owner())
-  const insert = at && seekElement(editor.path, at.run, at.offset) ? insertBehind : insertAtStart
+  const insert = at && isFound(editor, at) ? insertBehind : insertAtStart
   const piece = insert(editor, within.writer, within.take(content.length), content)
   within.emit(insertDelta(piece), finish(editor))
 }

@@ -7,13 +7,13 @@ import type { Dot } from '../../../core/clock/dot'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
-import { contribution, type DotEntry } from '../../dot-fun'
+import { contribution } from '../../dot-fun'
 import { readStruct, reconcilePart, refuse, storedValue } from '../../plain'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
-import { type Marks, valueIn } from './mark-lookup'
-import { labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
-import { eachStretch } from './mark-walk'
+import { formatsIn, type Marks, valueIn } from './mark-lookup'
+import { labelDot, labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
+import { indexMarks } from './mark-walk'
 import { richEdit, writeRange } from './rich-edit'
 import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
 import type { RichSpan, RichValue } from './rich-view'
@@ -125,8 +125,7 @@ function reconcileSets(
     if (rule.overlaps !== true) continue
     const ours = setsIn(before, name)
     const theirs = setsIn(wanted, name)
-    const labels = new Map<string, Dot>()
-    for (const entry of kind.indexOf(scope.read()[1]).ops) labels.set(labelOf(entry), entry.value?.of ?? entry)
+    const labels = new Map(indexMarks(scope.read()[1]).ops.map(entry => [labelOf(entry), labelDot(entry)]))
     const edit = richEdit(scope, kind)
     dropTwins(ours, theirs)
     for (const [id, now] of ours) {
@@ -159,10 +158,7 @@ function writeSet(
   of: Dot | null,
 ): void {
   let mark = of
-  for (const range of ranges) {
-    const { id, counter } = writeRange(scope, range, rule, name, value, mark)
-    mark ??= { id, counter }
-  }
+  for (const range of ranges) mark = labelDot(writeRange(scope, range, rule, name, value, mark))
 }
 
 function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlapping> {
@@ -192,20 +188,9 @@ function isSame(a: Overlapping, b: Overlapping): boolean {
 }
 
 /** The letters and the operations that show, and those that do not. */
-export function whyRich([text, marks]: RichTextState, kind: RichKind): ReturnType<Facets<unknown>['why']> {
-  const index = kind.indexOf(marks)
-  const shown = new Set<DotEntry<MarkOp>>()
-  eachStretch(text.root, index, ({ isLive }, _from, _to, active) => {
-    if (!isLive) return
-    const top = new Map<string, DotEntry<MarkOp>>()
-    for (const op of active) {
-      const entry = index.ops[op] as DotEntry<MarkOp>
-      const { name, overlaps } = entry.value as MarkOp
-      if (overlaps) shown.add(entry)
-      else top.set(name, entry)
-    }
-    for (const entry of top.values()) shown.add(entry)
-  })
+export function whyRich(state: RichTextState): ReturnType<Facets<unknown>['why']> {
+  const [text, marks] = state
+  const shown = new Set(formatsIn(state, 0, text.root.visible).flatMap(format => format.winners))
   const winners: Contribution[] = [...whySequence(text).winners]
   const losers: Contribution[] = []
   for (const entry of opsOf(marks)) {

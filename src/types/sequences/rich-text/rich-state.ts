@@ -8,7 +8,6 @@ import { type DotEntry, dotEntry } from '../../dot-fun'
 import { emptyState } from '../state'
 import type { TextState } from '../text/text'
 import { isMarkName, type MarkOp, type MarkState, opsOf, type Rule } from './mark-op'
-import type { MarkIndex } from './mark-walk'
 import { succeeding } from './rich-cache'
 
 /** The internal state of a rich text. Treat it as opaque. */
@@ -20,8 +19,6 @@ export interface RichKind {
   /** Whether names without a rule are accepted. */
   readonly isOpen: boolean
   readonly marks: Crdt<MarkState, null, null, 'causal'>
-  /** The index of operations that nobody changes in place: of `read`, not of `peek`. */
-  indexOf(marks: MarkState): MarkIndex
 }
 
 /** The rule of a name; undefined if the name is not accepted. */

@@ -6,16 +6,7 @@ import { memoByIdentity } from '../../../core/base/memo'
 import type { Crdt } from '../../contract'
 import { productParts } from '../../product'
 import { text } from '../text/text'
-import {
-  isMarkName,
-  listedNames,
-  type MarkRules,
-  type MarkState,
-  marksPart,
-  type NameCodec,
-  type Rule,
-} from './mark-op'
-import { indexMarks } from './mark-walk'
+import { isMarkName, listedNames, type MarkRules, marksPart, type NameCodec, type Rule } from './mark-op'
 import { succeeding } from './rich-cache'
 import { type RichChange, richChanges } from './rich-changes'
 import { compactRich } from './rich-compact'
@@ -99,7 +90,6 @@ export function richType<Rules extends MarkRules>(
     rules,
     isOpen,
     marks: marksPart(names),
-    indexOf: memoByIdentity((state: MarkState) => indexMarks(state)),
   }
   const plain = text()
   const view = memoByIdentity(viewRich)
@@ -119,7 +109,7 @@ export function richType<Rules extends MarkRules>(
     },
     // Marks on nothing do not count.
     alive: state => plain.alive(state[0]),
-    compact: (state, horizon) => compactRich(state, horizon, kind),
+    compact: compactRich,
     view: view as RichText<Rules>['view'],
     edit: scope => richEdit(scope, kind) as RichTextEdit<keyof Rules & string>,
     changes: richChanges,
@@ -127,7 +117,7 @@ export function richType<Rules extends MarkRules>(
     facets: {
       reconcile: (scope, next, keyOf) => reconcileRich(scope, next, keyOf, withNamesOf(kind, scope.read()), view),
       inverse: (scope, before, after, restored) => inverseRich(scope, before, after, restored, kind),
-      why: state => whyRich(state, kind),
+      why: whyRich,
       part: (state, step) => (step === 'text' ? [plain, state[0]] : undefined),
     },
   }

@@ -16,7 +16,7 @@ import type { TextState } from '../text/text'
 import { restoreSequence } from '../undo'
 import { type Copy, presentName } from '../undo-copies'
 import { isInForce, opsLabelled, type Referrers, withReferrer } from './mark-labels'
-import { layoutOf, probeOf } from './mark-layout'
+import { contestsOf, layoutOf, probeOf } from './mark-layout'
 import { formatsIn, indexOfAnchor } from './mark-lookup'
 import {
   type Anchor,
@@ -76,10 +76,9 @@ export function inverseRich(
       const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
       if (!overlaps && from !== undefined && to !== undefined) opsBetween(state, from, to, near)
     }
-    for (const name of new Set(written.map(entry => opOf(entry).name))) {
-      const rivals = [...near].filter(entry => opOf(entry).name === name && !opOf(entry).overlaps)
-      uncover(scope, rivals, dots, after)
-    }
+    const rivals = contestsOf(near)
+    for (const name of new Set(written.map(entry => opOf(entry).name)))
+      uncover(scope, rivals.get(name) ?? [], dots, after)
     const lost = [...removed].flatMap(key => opAt(before[1], key) ?? [])
     for (const entry of lost.filter(entry => isInForce(before[1], former, entry)).sort(compareRanks))
       for (const { value } of moved(entry, before[0])) writeOp(scope, repeated(entry, value as MarkOp), entry.stamp + 1)

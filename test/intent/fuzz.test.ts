@@ -1,0 +1,40 @@
+// @vitest-environment happy-dom
+
+// Random commands in one editor, against typing in another.
+
+import { expect, test } from 'vitest'
+import { seededDice } from '../editors/support/dice'
+import { byDepth } from '../support/depth'
+import { users } from './run'
+
+const seeds = Array.from({ length: byDepth(6, 30, 1000) }, (_, i) => i + Number(process.env.MELDKIT_SEED ?? 1))
+const letters = [...'abcdefghijkl']
+const word = (letter: string) => letter.repeat(3)
+const cells = (from: number) =>
+  `<tr>${letters
+    .slice(from, from + 3)
+    .map(letter => `<td>${word(letter)}</td>`)
+    .join('')}</tr>`
+const html = `<p>aaa</p><p>bbb</p><ul><li>ccc</li><li>ddd</li></ul><p>eee</p><table>${cells(5)}${cells(8)}</table><p>lll</p>`
+
+test.each(seeds)('typing stays with the letters of its own line, seed %i', async seed => {
+  const dice = seededDice(seed)
+  const { ann, bob, view, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
+  for (const letter of letters) bob.type(word(letter), dice.below(4), letter.toUpperCase())
+  for (let step = 0; step < 5; step++) {
+    const at = dice.pick(ann.lines().filter(line => /^(.)\1\1$/.test(line)))
+    const inTable = [ann.deleteRow, ann.deleteColumn, ann.addRow, ann.addColumn]
+    const enter = (line: string) => ann.enter(line, dice.pick([0, 3]))
+    dice.pick(/[f-k]/.test(at) ? inTable : [ann.deleteLine, ann.deleteLine, ann.align, enter])(at)
+  }
+  const result = await exchange()
+  const lines = view.state.doc.textBetween(0, view.state.doc.content.size, '\n').split('\n')
+  expect(
+    lines.filter(line => !/^(.)\1*$|^$/i.test(line)),
+    result,
+  ).toEqual([])
+  expect(result.replace(/[^A-L]/g, '')).toBe('ABCDEFGHIJKL')
+  for (const cell of view.$nodes('tableCell') ?? [])
+    expect(new Set(cell.textContent.toLowerCase()).size, result).toBeLessThan(2)
+  expect([ann.lines(), bob.lines()]).toEqual([lines.filter(Boolean), lines.filter(Boolean)])
+})

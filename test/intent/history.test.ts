@@ -1,0 +1,128 @@
+// @vitest-environment happy-dom
+
+// Merged formats and repaired lines together with undo and programs.
+
+import { richDocument } from 'meldkit'
+import { editing } from 'meldkit/edit'
+import { describe, expect, test } from 'vitest'
+import { users } from './run'
+
+const lines = '<p>one</p><p>milk</p><p>end</p>'
+const table = '<table><tr><td>10</td><td>20</td></tr><tr><td>30</td><td>40</td></tr></table><p>end</p>'
+
+describe('undo', () => {
+  test('takes back a format after another user added a line', async () => {
+    const { ann, bob, exchange } = await users(lines)
+    ann.heading('milk')
+    await exchange()
+    bob.enter('milk', 4, 'bread')
+    await exchange()
+    ann.undo()
+    expect(await exchange()).toBe('one / milk / bread / end')
+  })
+
+  test.each(['ab', 'ba'])('takes back one attribute, and keeps a later or concurrent one (%s)', async names => {
+    for (const isConcurrent of [true, false]) {
+      const { ann, bob, exchange } = await users(lines, 'tiptap', names)
+      ann.heading('milk')
+      if (!isConcurrent) await exchange()
+      bob.align('milk')
+      await exchange()
+      ann.undo()
+      expect(await exchange()).toBe('one / center milk / end')
+      bob.undo()
+      expect(await exchange()).toBe('one / milk / end')
+    }
+  })
+
+  test.each([{}, { mark: { overlaps: true } }])('takes back one comment, with the rules %j', async rules => {
+    const { ann, bob, exchange } = await users('<p>red fox runs</p>', 'tiptap', 'ab', richDocument(rules))
+    ann.comment('red fox runs', 'A')
+    await exchange()
+    bob.comment('fox', 'B')
+    await exchange()
+    bob.uncomment('ed', 'A')
+    expect(await exchange()).toBe('r{A}ed {A}fox{A B} runs{A}')
+    bob.undo()
+    await exchange()
+    ann.undo()
+    expect(await exchange()).toBe('red fox{B} runs')
+  })
+
+  test.each([false, true])('restores a row around the text typed in it; edited since: %s', async isEdited => {
+    const { ann, bob, exchange } = await users(table)
+    ann.deleteRow('10')
+    bob.type('10', 1, '5')
+    await exchange()
+    if (isEdited) bob.type('end', 0, '~')
+    await exchange()
+    ann.undo()
+    expect((await exchange()).replace('~', '')).toBe('150 | 20 / 30 | 40 / end')
+  })
+})
+
+describe('programs', () => {
+  const blocks = ({ a }: Awaited<ReturnType<typeof users>>) =>
+    a.page.value.spans.flatMap(({ marks }) => marks.block ?? [])
+
+  test('read merged blocks as ordinary marks, and overwrite them', async () => {
+    const all = await users(lines)
+    const { a, ann, bob, exchange } = all
+    ann.heading('milk')
+    bob.align('milk')
+    await exchange()
+    expect(a.page.value.spans).toEqual([
+      { text: 'one\nmilk', marks: {} },
+      { text: '\n', marks: { block: { type: 'heading', attrs: { level: 2, textAlign: 'center' } } } },
+      { text: 'end\n', marks: {} },
+    ])
+    expect(Object.isFrozen(Object(blocks(all)[0]).attrs)).toBe(true)
+    for (const block of [
+      { type: 'paragraph', attrs: { textAlign: 'center' } },
+      { type: 'heading', attrs: { level: 2 } },
+    ]) {
+      a.page.change(page => page.mark(8, 9, 'block', block))
+      expect(blocks(all)).toEqual([block])
+    }
+    await exchange()
+    ann.quote('milk')
+    expect(await exchange()).toBe('one / > # milk / end')
+  })
+
+  test('restore a version, and undo brings the merged formats back', async () => {
+    const { a, ann, bob, exchange } = await users(lines)
+    const version = editing(a.page).version
+    ann.heading('milk')
+    ann.comment('one', 'A')
+    bob.align('milk')
+    bob.comment('one', 'B')
+    const merged = await exchange()
+    editing(a.page).reconcile(version.value)
+    expect(await exchange()).toBe('one / milk / end')
+    ann.undo()
+    expect(await exchange()).toBe(merged)
+  })
+
+  test('join a line that an editor added where another was deleted', async () => {
+    const { a, ann, exchange } = await users(lines)
+    ann.deleteLine('milk')
+    ann.enter('one', 3, 'new')
+    await exchange()
+    a.page.change(page => page.delete(7))
+    expect(await exchange()).toBe('one / newend')
+  })
+})
+
+test('a user can join and delete a line that came back', async () => {
+  for (const [command, word, result] of [
+    ['join', 'end', 'one / Xend'],
+    ['deleteLine', 'X', 'one / end'],
+  ] as const) {
+    const { ann, bob, exchange } = await users(lines)
+    ann.deleteLine('milk')
+    bob.type('milk', 2, 'X')
+    await exchange()
+    bob[command](word)
+    expect(await exchange()).toBe(result)
+  }
+})
