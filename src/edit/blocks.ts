@@ -39,6 +39,12 @@ export function compact<T extends object>(value: { readonly [Key in keyof T]: T[
   ) as T
 }
 
+/** Returns the value of a mark with several items: each one once, in a fixed order. A single item stands for itself. */
+export function asSet(items: readonly Json[]): Json {
+  const set = JSON.parse(`[${[...new Set(items.map(item => JSON.stringify(item)))].sort()}]`)
+  return set.length === 1 ? set[0] : set
+}
+
 /** Reads an embed or a parent from any value. Returns undefined if it has no type. */
 export function readShape(value: unknown): Parent | undefined {
   const { type, attrs, id } = Object(value)

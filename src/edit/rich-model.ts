@@ -12,7 +12,7 @@ import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
 import { isLineStart } from '../types/sequences/text/pairs'
-import type { Values } from './blocks'
+import { asSet, type Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
 import { type Repair, repairsNear } from './document-repairs'
 import { endId, spaced, trackLines } from './document-write'
@@ -106,9 +106,9 @@ export function richModel(
 
 /** Turns overlapping marks by id into one value, or an array of different values. */
 function withoutIds(value: Json): Json {
-  if (!isPlainObject(value) || !/^\d+@/.test(`${Object.keys(value as Values)}`)) return value
-  const items = Object.values(value as Values).filter((a, i, all) => all.findIndex(b => valuesEqual(a, b)) === i)
-  return items.length > 1 ? items : (items[0] as Json)
+  return isPlainObject(value) && /^\d+@/.test(`${Object.keys(value as Values)}`)
+    ? asSet(Object.values(value as Values))
+    : value
 }
 
 /** Sets a mark, or removes it for null. `isNew` is true for text that the same change inserted. */

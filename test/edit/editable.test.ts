@@ -241,7 +241,9 @@ test.each([
     }
     for (const editor of editors) editor.compose(false)
     await settle()
-    for (const editor of editors) expect(editor.units()).toEqual(modelEditor(b[name], { marks }).units())
+    const fresh = modelEditor(b[name], { marks })
+    fresh.pull()
+    for (const editor of editors) expect(editor.units()).toEqual(fresh.units())
   })
   const actions = fc.array(fc.tuple(fc.nat(2), fc.nat(13), draws), { maxLength: 40, size: 'max' })
   await fc.assert(fc.asyncProperty(actions, session), { numRuns: byDepth(25, 100, 3000) })

@@ -6,7 +6,7 @@
 
 import { $getEditor, $parseSerializedNode, type LexicalNode, TEXT_TYPE_TO_FORMAT } from 'lexical'
 import type { Json } from '../../core/codec/value'
-import { compact, isScriptUrl, type Shape, type Values } from '../blocks'
+import { asSet, compact, isScriptUrl, type Shape, type Values } from '../blocks'
 
 /** The serialized form of a node. */
 export type NodeJson = { readonly type: string; readonly [name: string]: Json | undefined }
@@ -131,17 +131,15 @@ export function jsonOf({ type, attrs = {} }: Shape): NodeJson | undefined {
 export function $wrapperMarks(node: LexicalNode, outer: Values): Values {
   const { type, attrs = {} } = $shapeOf(node)
   const { url = '', rel, ...others } = attrs
-  if (type === 'mark' && Array.isArray(attrs.ids)) {
-    const items = idsOf([outer.mark, attrs]).map(id => ({ ...attrs, ids: [id] }))
-    return { mark: items.length > 1 ? items : (items[0] ?? attrs) }
-  }
+  if (type === 'mark' && idsOf(attrs)[0])
+    return { mark: asSet([...idsOf(outer.mark), ...idsOf(attrs)].map(id => ({ ...attrs, ids: [id] }))) }
   if (type !== 'link' && type !== 'autolink') return { [type]: attrs }
   const details = compact<Values>({ ...others, rel: rel !== 'noreferrer' && rel, auto: type !== 'link' })
   return { link: Object.keys(details).length > 0 ? { ...details, href: url } : url }
 }
 
-function idsOf(items: readonly unknown[]): string[] {
-  return [...new Set(items.flat().flatMap(item => Object(item).ids ?? []))].filter(id => typeof id === 'string').sort()
+function idsOf(mark: Json | undefined): Json[] {
+  return [mark].flat().flatMap(item => Object(item).ids ?? [])
 }
 
 /** Returns the marks of a text node. */
@@ -179,7 +177,7 @@ export function textJson(marks: Values): Values {
 export function wrapperJson(name: string, value: Json): NodeJson | undefined {
   const attrs = Object([value].flat()[0])
   if (name !== 'link')
-    return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf([value]) } : attrs })
+    return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf(value) } : attrs })
   const { href, auto, ...others } = typeof value === 'string' ? { href: value } : Object(value)
   const type = auto && $getEditor()._nodes.has('autolink') ? 'autolink' : name
   return typeof href === 'string' ? { rel: 'noreferrer', ...others, type, url: href } : undefined

@@ -4,7 +4,7 @@
 
 import { DOMSerializer, Fragment, Mark, type MarkType, type Node, type NodeType, type Schema } from 'prosemirror-model'
 import { isPlainObject, type Json, valuesEqual } from '../../core/codec/value'
-import { compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
+import { asSet, compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
 import type { Span } from '../blocks-lines'
 
 /** Stored content that the editor's schema cannot display. It is kept in the document. */
@@ -37,9 +37,6 @@ const usualNames: Readonly<Record<string, string>> = {
   'orderedList.order': 'start',
 }
 
-/** Marks of one type need the same order in every editor. */
-const byJson = (a: unknown, b: unknown): number => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)
-
 /** `names` overrides the stored names. `document` must be inert: attributes are tried out in it. */
 export function translator(
   schema: Schema,
@@ -61,7 +58,7 @@ export function translator(
   function attrsOf({ type, attrs }: Node | Mark): Values {
     const set = attrNames(type).filter(([, own]) => !valuesEqual(type.spec.attrs?.[own]?.default, attrs[own]))
     return set.length > 0
-      ? JSON.parse(JSON.stringify(Object.fromEntries(set.map(([name, own]) => [name, attrs[own]]))))
+      ? JSON.parse(JSON.stringify(Object.fromEntries(set.sort().map(([name, own]) => [name, attrs[own]]))))
       : {}
   }
 
@@ -118,7 +115,7 @@ export function translator(
       const [name, attrs] = [nameOf(mark.type), attrsOf(mark)]
       const keys = Object.keys(attrs).join()
       const value = (name === 'link' && keys === 'href' && attrs.href) || !keys || attrs
-      values[name] = Object.hasOwn(values, name) ? [values[name] as Json, value].flat() : value
+      values[name] = Object.hasOwn(values, name) ? asSet([values[name] as Json, value].flat()) : value
     }
     return values
   }
@@ -126,7 +123,7 @@ export function translator(
   function marksOf(values: Values, parent: NodeType): readonly Mark[] {
     let set = Mark.none
     for (const [name, type] of marks)
-      for (const value of values[name] && parent.allowsMarkType(type) ? [values[name]].flat().sort(byJson) : []) {
+      for (const value of values[name] && parent.allowsMarkType(type) ? [values[name]].flat() : []) {
         const first = name === 'link' ? 'href' : attrNames(type)[0]?.[0]
         const attrs = isPlainObject(value) ? (value as Values) : first && value !== true ? { [first]: value } : {}
         set = ((create(type, attrs) ?? report('mark', name)) as Mark | undefined)?.addToSet(set) ?? set
