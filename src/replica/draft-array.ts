@@ -3,7 +3,7 @@
  */
 
 import { countLeading } from '../core/collections/search'
-import type { Piece, PieceTable } from '../types/sequences/list/list-pieces'
+import type { Piece, PieceTable, Trace } from '../types/sequences/list/list-pieces'
 import {
   checkOpen,
   immerState,
@@ -23,6 +23,8 @@ interface ArrayPart extends Part<Items>, PieceTable {
   readonly viewLength: number
   length: number
   nextSlot: number
+  /** True once the recipe has sorted or reversed the array. */
+  isReordered?: boolean
 }
 
 /** Makes the draft of an array. */
@@ -55,6 +57,25 @@ function piecesBefore({ pieces }: ArrayPart, index: number): number {
 function slotAt(part: ArrayPart, index: number): number {
   const { start, slot } = part.pieces[piecesBefore(part, index + 1) - 1] as Piece
   return slot + index - start
+}
+
+/** Returns what a finished draft knows about each item. `fromAt` returns the index of the row whose draft a cell held. */
+export function traceIn(
+  finished: Part,
+  fromAt: (cells: object, slot: number) => number | undefined,
+): (index: number) => Trace {
+  const part = finished as ArrayPart
+  const { view, viewLength, cells, assigned } = part
+  // A number that equals another one has not moved, as after `votes[0]++` and `votes[1]++`, unless numbers were only swapped.
+  const slots = [...assigned].filter(slot => typeof view[slot] === 'number')
+  const sorted = (numberAt: (slot: number) => unknown): string => slots.map(numberAt).sort().join()
+  const isCounted = !part.isReordered && sorted(slot => view[slot]) !== sorted(slot => cells.get(slot))
+  return index => {
+    const slot = slotAt(part, index)
+    const isInserted = slot >= viewLength
+    const stays = !isInserted && (!assigned.has(slot) || (isCounted && typeof view[slot] === 'number'))
+    return { from: stays ? slot : fromAt(cells, slot), slot, isInserted }
+  }
 }
 
 /** Returns the item at an index without making a draft of it. */
@@ -106,8 +127,11 @@ function replace(part: ArrayPart, index: number, removed: number, added: number)
 function splice(part: ArrayPart, index: number, count: number, items: Items): unknown[] {
   checkOpen(part)
   const removed = Array.from({ length: count }, (_, i) => read(part, index + i))
-  // An item in place of another takes its slot, so that putting the same one back is no edit.
-  const kept = Math.min(count, items.length)
+  // Only the same item, or a copy of it, takes the slot of a removed one.
+  const isBack = (old: unknown, item: unknown): boolean =>
+    old === item || part.session.copied?.has(Object(old)[partKey]) === true
+  let kept = 0
+  while (kept < Math.min(count, items.length) && isBack(removed[kept], items[kept])) kept++
   replace(part, index + kept, count - kept, items.length - kept)
   items.forEach((item, i) => write(part, index + i, item))
   return removed
@@ -144,6 +168,7 @@ const methods: Methods<ArrayPart> = {
     if (key === immerState) return this.session.stateForImmer?.(this)
     const index = indexIn(key)
     if (index >= 0) return index < this.length ? read(this, index) : undefined
+    if (key === 'sort' || key === 'reverse') this.isReordered = true
     const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
     return method ? (...args: Items) => method(this, args) : Reflect.get(Array.prototype, key, this.draft)
   },

@@ -17,6 +17,8 @@ type Fields = Record<string | symbol, unknown>
 
 interface ObjectPart extends Part<Fields> {
   copy: Fields | undefined
+  /** True if `JSON.stringify` is about to list the keys, which makes no copy. */
+  isPrinted?: boolean
 }
 
 /** Makes the draft of an object. */
@@ -44,6 +46,7 @@ const methods: Methods<ObjectPart> = {
     if (key === partKey) return this
     const fields = latest(this)
     if (key === immerState) return this.session.stateForImmer?.(this)
+    if (key === 'toJSON') this.isPrinted = true
     if (!Object.hasOwn(fields, key)) return Reflect.get(fields, key, this.draft)
     const value = fields[key]
     const child = this.session.open(this, key, value, this.view[key])
@@ -69,6 +72,8 @@ const methods: Methods<ObjectPart> = {
     return key in latest(this)
   },
   ownKeys() {
+    if (!this.isPrinted) this.session.copied?.add(this)
+    this.isPrinted = false
     return Reflect.ownKeys(latest(this))
   },
   getOwnPropertyDescriptor(_, key) {

@@ -17,6 +17,8 @@ export interface Session {
   isOpen: boolean
   /** Returns what the recipe gets for `value`, which stands at `key` of a part, where the view has `own`. */
   open(parent: Part, key: unknown, value: unknown, own: unknown): unknown
+  /** The records whose keys the recipe has listed, as a spread does. */
+  readonly copied?: Set<Part>
   /** Absent in a session that is read-only. */
   stateForImmer?(part: Part): object
 }
@@ -33,10 +35,13 @@ export interface Part<View = object> {
   /** Whether the recipe has written to this part or below it. */
   isModified: boolean
   /** Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the stack. */
-  finish(resolve: (value: unknown) => unknown, later: (task: () => void) => void): object
+  finish(resolve: Resolve, later: (task: () => void) => void): object
   /** The keys in which the next value of a map or set differs from the view. */
   changed?(): readonly Scalar[]
 }
+
+/** Returns a value with the results in place of its drafts. `holder` has the value at `key`. */
+export type Resolve = (value: unknown, holder?: object, key?: unknown) => unknown
 
 /** Where a part stands. */
 export type Origin = Pick<Part, 'session' | 'parent' | 'key'>
@@ -58,9 +63,9 @@ export function markModified(part: Part): void {
 }
 
 /** Replaces the drafts among the values of a map. */
-export function resolveValues<Key>(values: Map<Key, unknown>, resolve: (value: unknown) => unknown): void {
+export function resolveValues<Key>(values: Map<Key, unknown>, resolve: Resolve): void {
   values.forEach((value, key) => {
-    const resolved = resolve(value)
+    const resolved = resolve(value, values, key)
     if (!Object.is(resolved, value)) values.set(key, resolved)
   })
 }

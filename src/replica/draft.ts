@@ -14,11 +14,11 @@ import type { AnyCrdt, Value } from '../types/contract'
 import { shownState } from '../types/contract'
 import type { ChangeOptions } from './change'
 import { usable } from './copies'
-import { arrayPart } from './draft-array'
+import { arrayPart, traceIn } from './draft-array'
 import { baseOf, knownBase } from './draft-base'
 import { isKeyedView, keyedPart } from './draft-keyed'
 import { objectPart } from './draft-object'
-import { immerState, type Origin, type Part, partKey, resolveValues, type Session } from './draft-part'
+import { immerState, type Origin, type Part, partKey, type Resolve, resolveValues, type Session } from './draft-part'
 import type { ReconcileHints } from './reconcile'
 import { reconcileIn } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
@@ -84,7 +84,15 @@ export function draftView<Result>(
   recipe: (draft: never) => unknown,
   write: (next: unknown, hints: ReconcileHints) => Result,
 ): Result | undefined {
-  const session: Run = { isOpen: true, results: new Map(), sources: new Map(), open, stateForImmer }
+  const session: Run = {
+    isOpen: true,
+    results: new Map(),
+    sources: new Map(),
+    held: new Map(),
+    copied: new Set(),
+    open,
+    stateForImmer,
+  }
   const root = partOf(view, { session, parent: undefined, key: undefined })
   const given = root === undefined ? view : root.draft
   let next: unknown
@@ -114,6 +122,9 @@ interface Run extends Session {
   /** The next value of each modified part, and the reverse. */
   readonly results: Map<Part, object>
   readonly sources: Map<unknown, Part>
+  /** The parts that each array or piece table held before they were resolved. Empty rows differ in nothing else. */
+  readonly held: Map<object, Map<unknown, Part>>
+  readonly copied: Set<Part>
 }
 
 const outer = /* @__PURE__ */ Object.freeze({})
@@ -142,7 +153,7 @@ function finish(session: Run, value: unknown): unknown {
   const tasks: (() => void)[] = []
   const later = (task: () => void): void => void tasks.push(task)
   let visited: Set<object> | undefined
-  function resolve(value: unknown): unknown {
+  function resolve(value: unknown, holder?: object, key?: unknown): unknown {
     if (typeof value !== 'object' || value === null) return value
     const part = (value as { [partKey]?: Part })[partKey]
     if (part === undefined) {
@@ -152,6 +163,8 @@ function finish(session: Run, value: unknown): unknown {
       return value
     }
     if (part.session !== session) return value
+    if (holder && typeof key === 'number')
+      session.held.set(holder, (session.held.get(holder) ?? new Map()).set(key, part))
     if (!part.isModified) return part.view
     const result = session.results.get(part) ?? part.finish(resolve, later)
     session.results.set(part, result)
@@ -164,12 +177,12 @@ function finish(session: Run, value: unknown): unknown {
   return result
 }
 
-function resolveInside(value: object, resolve: (value: unknown) => unknown): void {
+function resolveInside(value: object, resolve: Resolve): void {
   if (isDraft(value) || !isDraftable(value) || Object.isFrozen(value)) return
   if (value instanceof Map) resolveValues(value, resolve)
   else
     for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
-      const resolved = resolve(item)
+      const resolved = resolve(item, value, key)
       if (!Object.is(resolved, item)) Reflect.set(value, key, resolved)
     }
 }
@@ -179,10 +192,25 @@ function hintsOf(session: Run): ReconcileHints {
     const part = session.sources.get(next)
     return part?.view === now ? part : undefined
   }
+  const copiedRows = once(() => {
+    const rows = new Map<unknown, Set<number>>()
+    for (const { parent, key } of session.copied)
+      rows.set(parent?.view, (rows.get(parent?.view) ?? new Set<number>()).add(key as number))
+    return rows
+  })
   return {
     changed: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.changed?.()),
     // The part of an array is its piece table.
     tableOf: editOf as NonNullable<ReconcileHints['tableOf']>,
+    tracesOf(now, next) {
+      const table = editOf(now, next)
+      const indexOf = (part: Part | undefined) => (part?.parent?.view === now ? (part.key as number) : undefined)
+      const fromAt = (holder: object, key: number) => indexOf(session.held.get(holder)?.get(key))
+      return {
+        at: table ? traceIn(table, fromAt) : index => ({ from: fromAt(next, index) }),
+        copied: copiedRows().get(now) ?? new Set(),
+      }
+    },
     origins(now, next) {
       const items = new Map<unknown, unknown>()
       for (const item of now) if (typeof item === 'object') items.set(item, item).set(knownBase(item) ?? item, item)

@@ -14,10 +14,13 @@ export interface ArraySource<Item> {
   chunks(visit: (items: readonly Item[]) => void): void
 }
 
+/** The key under which an array returns its tag. It is no property, so copies and comparisons do not see it. */
+export const tagKey: unique symbol = /* @__PURE__ */ Symbol()
+
 /** The array over a source. */
-export function lazyArray<Item>(source: ArraySource<Item>): readonly Item[] {
+export function lazyArray<Item>(source: ArraySource<Item>, tag?: unknown): readonly Item[] {
   // Shared functions make it two objects instead of ten.
-  const handler: { readonly __proto__: object; source: unknown } = { __proto__: traps, source }
+  const handler: { readonly __proto__: object; source: unknown; tag: unknown } = { __proto__: traps, source, tag }
   return new Proxy<Item[]>(Object.setPrototypeOf([], unread) as Item[], handler as ProxyHandler<Item[]>)
 }
 
@@ -35,6 +38,7 @@ type Items = unknown[]
 interface Handler extends ProxyHandler<Items> {
   /** Null once the array is filled. */
   source: ArraySource<unknown> | null
+  readonly tag?: unknown
   full(items: Items): Items
 }
 
@@ -56,6 +60,7 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
       const index = indexOf(key)
       if (index >= 0) return index < source.length ? source.at(index) : undefined
     }
+    if (key === tagKey) return this.tag
     if (source !== null && source.length >= share && Object.hasOwn(partial, key))
       return (partial[key] as Method).bind(readingOf(array, source, () => this.full(items)))
     if (key === 'constructor' || !(key in items)) return Reflect.get(items, key)

@@ -23,7 +23,7 @@ export function isWorthPatching(size: number, changes: number): boolean {
 }
 
 /**
- * Returns a frozen copy with the changes, or `items` itself if they change nothing. All other items keep their order.
+ * Returns a copy with the changes, or `items` itself if they change nothing. All other items keep their order.
  */
 export function patchedArray<Item>(items: readonly Item[], changes: readonly ItemChange<Item>[]): readonly Item[] {
   if (changes.every(({ from, to, item }) => from === to && (to < 0 || items[to] === item))) return items
@@ -35,5 +35,5 @@ export function patchedArray<Item>(items: readonly Item[], changes: readonly Ite
     for (const from of changes.map(({ from }) => from).sort((a, b) => b - a)) if (from >= 0) next.splice(from, 1)
     for (const { to, item } of entering.sort((a, b) => a.to - b.to)) next.splice(to, 0, item)
   }
-  return Object.freeze(next)
+  return next
 }

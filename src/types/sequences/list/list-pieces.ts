@@ -28,6 +28,25 @@ export interface PieceTable {
 export interface PieceHint {
   /** Returns how `next` was made from `now`, if it was. */
   readonly tableOf?: (now: Items, next: Items) => PieceTable | undefined
+  /** Returns what the recipe did with the items of `now`. */
+  readonly tracesOf?: (now: Items, next: Items) => Traces
+}
+
+/** What a draft knows about the items of a next array. */
+export interface Traces {
+  at(index: number): Trace
+  /** The indices of the old records that the recipe may have copied, as `{ ...row }` does. */
+  readonly copied: ReadonlySet<number>
+}
+
+/** What a draft knows about one item. */
+export interface Trace {
+  /** The index of the old item that it is, edited or not. */
+  readonly from: number | undefined
+  /** Its slot, if the recipe has edited the array and not replaced it. */
+  readonly slot?: number
+  /** True if the slot is new. */
+  readonly isInserted?: boolean
 }
 
 /** A shorter stretch of untouched items is compared by content, together with the edits around it. */

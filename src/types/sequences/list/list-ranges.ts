@@ -3,9 +3,8 @@
  */
 
 import { valuesEqual } from '../../../core/codec/value'
-import type { AnyCrdt, KeyOf } from '../../contract'
+import type { KeyOf } from '../../contract'
 import type { Replacement } from '../myers'
-import { originsOf } from './list-origins'
 import { editedRanges } from './list-pieces'
 import type { Items } from './list-view'
 
@@ -17,14 +16,12 @@ export interface Range {
   readonly wanted: Items
 }
 
-type IsEqual = (old: unknown, wanted: unknown) => boolean
-
-/** Returns the ranges in ascending order. What is between them stays. */
-export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isEqual: IsEqual = valuesEqual): readonly Range[] {
+/** Returns the ranges in ascending order. What is between them stays. `isPlain` is true for a list of plain values. */
+export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isPlain = true): readonly Range[] {
   if (next === now) return []
   const known = editedRanges(now, next, keyOf)
   const ranges =
-    known === undefined || isShiftedOntoItself(now, next, known, isEqual)
+    known === undefined || (isPlain && isShiftedOntoItself(now, next, known))
       ? [{ at: 0, removed: now.length, from: 0, to: next.length }]
       : known
   return ranges.map(({ at, removed, from, to }) => ({
@@ -36,9 +33,9 @@ export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isEqual: IsEqual
 }
 
 /** Whether items have shifted and yet the arrays are equal, as after `shift` and `push` among zeros. Then nothing may be written. */
-function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replacement[], isEqual: IsEqual): boolean {
+function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replacement[]): boolean {
   const isEqualIn = (from: number, to: number): boolean => {
-    for (let i = from; i < to; i++) if (!isEqual(now[i], next[i])) return false
+    for (let i = from; i < to; i++) if (!valuesEqual(now[i], next[i])) return false
     return true
   }
   return (
@@ -47,21 +44,6 @@ function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replaceme
     ranges.every(({ from, to }) => isEqualIn(from, to)) &&
     isEqualIn((ranges[0] as Replacement).to, (ranges.at(-1) as Replacement).from)
   )
-}
-
-/** Returns, for each wanted item of each range, the old item of any range that it comes from, if that is known. */
-export function originsIn(child: AnyCrdt, ranges: readonly Range[], keyOf: KeyOf): readonly Items[] {
-  const origins = originsOf(
-    child,
-    joined(ranges.map(({ old }) => old)),
-    joined(ranges.map(({ wanted }) => wanted)),
-    keyOf,
-  )
-  let end = 0
-  return ranges.map(({ wanted: { length } }) => {
-    end += length
-    return origins?.slice(end - length, end) ?? []
-  })
 }
 
 /** Like `flat`, which is many times slower. */

@@ -1,9 +1,10 @@
 /**
  * What a list shows: a readonly array that is made in O(1), see `lazy-array.ts`.
  */
-import { attached } from '../../../core/base/attached'
+import { type Attached, attached } from '../../../core/base/attached'
 import { memoByIdentity } from '../../../core/base/memo'
-import { lazyArray } from '../../../core/collections/lazy-array'
+import { dotText } from '../../../core/clock/dot'
+import { lazyArray, tagKey } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
 import type { Span } from '../span'
 import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
@@ -24,6 +25,20 @@ export function eachLiveSpan(node: Node<Items>, visit: (span: Span<Items>) => vo
   for (const span of node.spans) if (span.isLive) visit(span)
 }
 
+/** For the value of a movable list, a function that returns the keys of its elements. */
+export const keysOfValue: Attached<Items, () => readonly string[]> = /* @__PURE__ */ attached()
+
+/** Returns the ids of the elements if an array is the value of a list, in any version or replica. O(n). */
+export function idsOf(value: Items): readonly string[] | undefined {
+  const root = (value as { [tagKey]?: Node<Items> })[tagKey]
+  if (root === undefined) return keysOfValue.get(value)?.()
+  const ids: string[] = []
+  eachLiveSpan(root, ({ run, offset, length }) => {
+    for (let i = 0; i < length; i++) ids.push(dotText({ id: run.id, counter: run.start + offset + i }))
+  })
+  return ids
+}
+
 /**
  * The view maker of lists; one for each descriptor.
  *
@@ -37,11 +52,14 @@ export function listView(
   return root => {
     const known = views.get(root)
     if (known !== undefined) return known
-    const view = lazyArray<unknown>({
-      length: root.visible,
-      at: index => itemOf(heldAtIndex(root, index)),
-      chunks: visit => eachLiveSpan(root, ({ content }) => visit(itemsOf(content as Items))),
-    })
+    const view = lazyArray<unknown>(
+      {
+        length: root.visible,
+        at: index => itemOf(heldAtIndex(root, index)),
+        chunks: visit => eachLiveSpan(root, ({ content }) => visit(itemsOf(content as Items))),
+      },
+      root,
+    )
     views.set(root, view)
     return view
   }

@@ -10,6 +10,7 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import { unsharedItems } from '../../../core/collections/sorted'
 import type { AnyCausalCrdt } from '../../contract'
+import { keysOfValue } from './list-view'
 import { elementIndex, lengthOf } from './movable-index'
 import { elementsOf, keyOfSlot, keysInOrder, type MovableListState, placeOf, slotsOf } from './movable-state'
 
@@ -40,8 +41,9 @@ export function movableView(child: AnyCausalCrdt): MovableView {
       const itemOf = (key: string): unknown => child.view(champGet(elementsOf(state), key)?.[2])
       const patched = last && patchedItems(last, state, itemOf)
       // Counting also starts the index of hidden slots, which later versions inherit.
-      const items = lengthOf(state) === patched?.length ? patched : Object.freeze(keysInOrder(state).map(itemOf))
-      nearest.set(state, { state, items })
+      const items = lengthOf(state) === patched?.length ? patched : keysInOrder(state).map(itemOf)
+      if (items !== last?.items) keysOfValue.set(items, keysIn(state))
+      nearest.set(state, { state, items: Object.freeze(items) })
       return items
     },
     link(older, newer) {
@@ -49,6 +51,11 @@ export function movableView(child: AnyCausalCrdt): MovableView {
       if (last !== undefined && nearest.get(newer) === undefined) nearest.set(newer, last)
     },
   }
+}
+
+/** A function of its own, so that the closure does not hold earlier versions. */
+function keysIn(state: MovableListState): () => readonly string[] {
+  return () => keysInOrder(state)
 }
 
 function patchedItems(

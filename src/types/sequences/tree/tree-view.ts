@@ -171,9 +171,11 @@ function siblingsOf(
     const op = champGet(of.placed, node)
     return op?.parent === place ? indexIn(rowOf(of, place), op) : -1
   }
-  return patchedArray(
-    were,
-    changed.map(node => ({ from: indexOf(last, node), to: indexOf(shape, node), item: nodeAt(node) })),
+  return Object.freeze(
+    patchedArray(
+      were,
+      changed.map(node => ({ from: indexOf(last, node), to: indexOf(shape, node), item: nodeAt(node) })),
+    ),
   )
 }
 
