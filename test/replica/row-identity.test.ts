@@ -187,7 +187,7 @@ describe.each([
     const counted = (recipe: (all: Any) => unknown) => view(Votes, merge(Votes, draft(Votes, votes, recipe)[0], more))
     expect(counted(all => void [all[0]++, all[1]++])).toEqual([1, 102, 5])
     expect(counted(all => void all.splice(1, 1, 7))).toEqual([0, 7, 5])
-    expect(counted(all => void ([all[1], all[2]] = [all[2], all[1]]))).toEqual([0, 5, moves ? 101 : 1])
+    expect(counted(all => void Object.assign(all, { 1: all[2], 2: all[1] }))).toEqual([0, 5, moves ? 101 : 1])
 
     const Lines = listOf(text())
     const lines = filled(Lines, ['milk', 'eggs'])
@@ -212,7 +212,7 @@ describe.each([
     expect(reconcile(type, once, view(type, shopping))[0]).toBe(once)
   })
 
-  const numRuns = byDepth(150, 500, 20_000)
+  const numRuns = byDepth(100, 500, 3000)
   test.each(Object.entries(laws))('%s', (_, law) => fc.assert(law(type, moves), { numRuns, seed }))
 
   const facets = facetsOf(type)

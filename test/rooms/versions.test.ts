@@ -5,6 +5,7 @@ import * as meldkit from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { evolve, mapped, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
+import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/compare'
@@ -182,3 +183,32 @@ test('the differences of a text lead from the one to the other', () => {
     ),
   )
 })
+
+test.each(['list', 'movableList'] as const)(
+  'a restore keeps an offline edit on its row in a %s, after a restart',
+  async name => {
+    const { eventual, lwwRegister, struct } = meldkit
+    const Row = struct({ title: lwwRegister('tea'), done: lwwRegister(false) })
+    const schema = { rows: eventual(name === 'list' ? meldkit.list(Row) : meldkit.movableList(Row)) }
+    const storages = new Map<string, ReturnType<typeof memoryStorage>>()
+    const storage = (room: string) => storages.get(room) ?? storages.set(room, memoryStorage()).get(room)!
+    const start = () => rooms(schema, { host: '127.0.0.1', port: 0, storage })
+    const first = await start()
+    const before = await first.open('a')
+    before.rows.change(rows => [rows.push(), rows.push(), rows.push()])
+    const version = await first.versions('a').save('Three equal rows')
+    before.rows.change(rows => rows.delete(0))
+    const phone = await open(schema)
+    onTestFinished(() => phone.close())
+    phone.import(before.export())
+    phone.rows.change(rows => rows.at(1).done.set(true))
+    await first.close()
+
+    const server = await start()
+    onTestFinished(() => server.close())
+    await server.versions('a').restore(version.id)
+    const room = await server.open('a')
+    room.import(phone.export())
+    expect(room.rows.value.map(row => row.done)).toEqual([false, false, true])
+  },
+)

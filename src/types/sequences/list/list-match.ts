@@ -6,6 +6,7 @@
 
 import { textOf } from '../../../core/codec/plain'
 import { valuesEqual } from '../../../core/codec/value'
+import { countLeading } from '../../../core/collections/search'
 import { mayCarry } from '../../carried'
 import type { AnyCrdt, KeyOf } from '../../contract'
 import { hiddenIn, sourceOf } from '../../view-source'
@@ -22,10 +23,11 @@ export interface Entry {
   readonly index: number
   readonly range: number
   /** The entry on the other side. */
-  match?: Entry
+  match?: Entry | undefined
   /** In the next array: true if the element keeps its position. */
   stays?: boolean
-  trace?: Trace | undefined
+  readonly trace?: Trace | undefined
+  content?: unknown
 }
 
 type Sides = readonly [old: readonly Entry[], wanted: readonly Entry[]]
@@ -40,125 +42,132 @@ export function matchRows(
 ): Sides {
   const [old, wanted]: [Entry[], Entry[]] = [[], []]
   const draft = keyOf.tracesOf?.(now, next)
+  const entryOf = (item: unknown, index: number, range: number, trace?: Trace): Entry => ({
+    item,
+    index,
+    range,
+    trace,
+    match: undefined,
+    stays: false,
+  })
   ranges.forEach(({ at, from, old: items, wanted: values }, range) => {
-    items.forEach((item, i) => old.push({ item, index: at + i, range }))
-    values.forEach((item, i) => wanted.push({ item, index: from + i, range, trace: draft?.at(from + i) }))
+    items.forEach((item, i) => old.push(entryOf(item, at + i, range)))
+    values.forEach((item, i) => wanted.push(entryOf(item, from + i, range, draft?.at(from + i))))
   })
   if (old.length === 0 || wanted.length === 0) return [old, wanted]
-  const all: Sides = [old, wanted]
-  const indexOf = ({ index }: Entry): number => index
+  const oldAt = (index = -1): Entry | undefined => {
+    const entry = old[old.length === now.length ? index : countLeading(old, other => other.index < index)]
+    return entry?.index === index ? entry : undefined
+  }
   const isCopied = ({ index }: Entry): boolean => draft?.copied.has(index) === true
   // Migrations and undo replay an edit by its result. They have no path, and their rows are in place.
   const isReplay = keyOf.path === undefined
+  let free: Sides = [old, wanted]
+  /** Returns the entries that are still without a match. */
+  const left = (): Sides => {
+    free = filtered(free, ({ match }) => !match)
+    return free
+  }
 
   // 1. By identity: the ids behind a list's value, what a draft has recorded, a key, or the same object.
   const ids = idsOf(next)
   if (ids) {
     const own = idsOf(now)
     pairBy(
-      all,
+      free,
       ({ index }) => own?.[index],
       ({ index }) => ids[index],
     )
   } else if (draft) {
-    pairBy(all, indexOf, ({ trace }) => (trace?.from === trace?.slot ? trace?.from : undefined))
-    pairBy(all, indexOf, ({ trace }) => trace?.from)
+    // A row that a draft holds twice stays where it was.
+    for (const entry of wanted) if (entry.trace?.from === entry.trace?.slot) pair(oldAt(entry.trace?.from), entry)
+    for (const entry of wanted) pair(oldAt(entry.trace?.from), entry)
+  } else {
+    const isSame = (i: number): boolean => old.at(i)?.item === wanted.at(i)?.item && old.at(i) !== undefined
+    for (const step of [1, -1]) for (let i = Math.min(step, 0); isSame(i); i += step) pair(old.at(i), wanted.at(i))
   }
-  const keyIn = ({ item }: Entry): string | undefined => {
-    const key = isObject(item) ? keyOf(item) : undefined
-    return key === undefined ? key : textOf(key)
+  const keyIn = ({ item }: Entry): unknown => (isObject(item) ? keyOf(item) : undefined)
+  const keyed = filtered(left(), entry => keyIn(entry) !== undefined)
+  if (keyed.some(side => side.length > 0)) {
+    pairBy(keyed, entry => contentText(keyIn(entry)))
+    free = filtered(left(), entry => keyIn(entry) === undefined)
   }
-  pairBy(all, keyIn)
-  const [rest, open] = unmatched(all).map(side => side.filter(entry => keyIn(entry) === undefined)) as [
-    Entry[],
-    Entry[],
-  ]
   if (!ids) {
-    const origins = keyOf.origins?.(itemsOf(rest), itemsOf(open))
+    const origins = keyOf.origins?.(itemsOf(free[0]), itemsOf(free[1]))
     // Empty rows share one value, which identifies none of them.
-    const counts = new Map<unknown, number>()
-    for (const { item } of rest) if (isObject(item)) counts.set(item, (counts.get(item) ?? 0) + 1)
-    pairBy(
-      [rest, open],
-      ({ item }) => (counts.get(item) === 1 ? item : undefined),
-      ({ item }, i) => origins?.[i] ?? item,
-    )
+    const rows = new Map<unknown, Entry | undefined>()
+    for (const entry of free[0])
+      if (isObject(entry.item)) rows.set(entry.item, rows.has(entry.item) ? undefined : entry)
+    free[1].forEach((entry, i) => pair(rows.get(origins?.[i] ?? entry.item), entry))
   }
 
   // 2. Equal items between the same neighbours are not written.
-  const isFree = new Set(unmatched([rest, open]).flat())
-  const gaps = (): Sides[] => gapsOf(all, entry => isFree.has(entry))
-  const hasHidden = mayCarry(child) && unmatched([rest, open])[1].every(({ item }) => sourceOf(item))
-  const contents = new Map<Entry, unknown>()
+  const hasHidden = mayCarry(child) && left()[1].every(({ item }) => sourceOf(item))
   const contentOf = (entry: Entry): unknown => {
-    if (!contents.has(entry)) contents.set(entry, contentText(entry.item, hasHidden))
-    return contents.get(entry)
+    entry.content ??= contentText(entry.item, hasHidden)
+    return entry.content
   }
-  const isEqual = (a: Entry, b: Entry): boolean =>
-    valuesEqual(a.item, b.item) && (!hasHidden || contentOf(a) === contentOf(b))
-  if (draft?.copied.size) for (const [a, b] of gaps()) pairInOrder([a.filter(isCopied), b], isEqual)
-  for (const gap of gaps()) pairInOrder(gap, isEqual)
   // Maps and sets are equal only as text.
-  for (const gap of gaps()) pairInOrder(gap, (a, b) => contentOf(a) === contentOf(b))
+  const isEqual = (a: Entry, b: Entry): boolean =>
+    (!hasHidden && valuesEqual(a.item, b.item)) || contentOf(a) === contentOf(b)
+  if (draft?.copied.size) for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a.filter(isCopied), b, isEqual)
+  for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a, b, isEqual)
 
   // The value of a list has no other rows in common with this one.
-  if (!ids || isReplay) {
+  if (left().every(side => side.length > 0) && (!ids || isReplay)) {
     // 3. Items that have moved or changed, by content. A record that a draft has inserted is new, unless it is a copy.
-    const isInserted = ({ item, trace }: Entry): boolean => isObject(item) && trace?.isInserted === true
-    const likeness = likenessOf(child, old)
+    const likeness = likenessOf(child, old, free[0])
     for (const sides of [
-      [rest.filter(isCopied), open],
-      [rest, open.filter(entry => !isInserted(entry))],
+      [free[0].filter(isCopied), free[1]],
+      [free[0], free[1].filter(({ item, trace }) => !(isObject(item) && trace?.isInserted))],
     ] as const) {
       pairBy(sides, contentOf)
-      for (const [a, b] of likeness.pairs(...unmatched(sides))) pair(a, b)
+      likeness.eachPair(...filtered(sides, ({ match }) => !match), pair)
     }
 
     // 4. An item in place of another is an edit of it, unless its content says otherwise.
-    const byIndex = new Map(unmatched([rest, open])[0].map(entry => [entry.index, entry]))
     const pairIfEdit = (a: Entry | undefined, b: Entry, isInPlace: boolean): void => {
-      if (a && (isReplay || likeness.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
+      if (a && !a.match && (isReplay || likeness.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
     }
-    for (const b of open) if (b.trace?.slot !== undefined) pairIfEdit(byIndex.get(b.trace.slot), b, true)
-    for (const [a, b] of gaps())
+    for (const b of left()[1]) pairIfEdit(oldAt(b.trace?.slot), b, true)
+    for (const [a, b] of gapsOf(left(), wanted))
       b.forEach((entry, i) => entry.trace?.slot ?? pairIfEdit(a[i], entry, a.length === b.length))
   }
   for (const entry of staying(wanted)) entry.stays = true
-  return all
+  return [old, wanted]
 }
 
 const itemsOf = (entries: readonly Entry[]): Items => entries.map(({ item }) => item)
 
-function unmatched([old, wanted]: Sides): Sides {
-  return [old.filter(({ match }) => !match), wanted.filter(({ match }) => !match)]
+function filtered([old, wanted]: Sides, test: (entry: Entry) => boolean): Sides {
+  return [old.filter(test), wanted.filter(test)]
 }
 
-function pair(a: Entry | undefined, b: Entry): void {
-  if (a === undefined || a.match || b.match) return
+function pair(a: Entry | undefined, b: Entry | undefined): void {
+  if (!a || !b || a.match || b.match) return
   a.match = b
   b.match = a
 }
 
-type NameOf = (entry: Entry, i: number) => unknown
+type NameOf = (entry: Entry) => unknown
 
-/** Pairs entries with the same name, those with equal names in order. An entry without a name is left out. */
+/** Pairs entries with the same name, those with equal names in order. */
 function pairBy([old, wanted]: Sides, ofOld: NameOf, ofWanted = ofOld): void {
-  if (wanted.every(({ match }) => match)) return
+  if (old.length === 0 || wanted.length === 0) return
   const named = new Map<unknown, Entry[]>()
-  for (let i = old.length - 1; i >= 0; i--) {
-    const entry = old[i] as Entry
-    const name = entry.match ? undefined : ofOld(entry, i)
-    if (name !== undefined && !named.get(name)?.push(entry)) named.set(name, [entry])
+  for (const entry of old.toReversed()) {
+    const name = ofOld(entry)
+    if (!entry.match && !named.get(name)?.push(entry)) named.set(name, [entry])
   }
-  if (named.size > 0) wanted.forEach((entry, i) => entry.match ?? pair(named.get(ofWanted(entry, i))?.pop(), entry))
+  for (const entry of wanted) if (!entry.match) pair(named.get(ofWanted(entry))?.pop(), entry)
 }
 
 /** Pairs as many equal entries as keep their order. */
-function pairInOrder([old, wanted]: Sides, isEqual: (a: Entry, b: Entry) => boolean): void {
+function pairInOrder(old: readonly Entry[], wanted: readonly Entry[], isEqual: (a: Entry, b: Entry) => boolean): void {
   let [i, j] = [0, 0]
   const edits = replacements(old.length, wanted.length, (a, b) => isEqual(old[a] as Entry, wanted[b] as Entry))
   for (const { at, removed, to } of [...edits, { at: old.length, removed: 0, to: 0 }]) {
-    while (i < at) pair(old[i++], wanted[j++] as Entry)
+    while (i < at) pair(old[i++], wanted[j++])
     ;[i, j] = [at + removed, to]
   }
 }
@@ -174,8 +183,7 @@ function staying(wanted: readonly Entry[]): readonly Entry[] {
 }
 
 /** Returns the free entries between each two elements that stay, where both sides have some. */
-function gapsOf([old, wanted]: Sides, isFree: (entry: Entry) => boolean): Sides[] {
-  const free = unmatched([old, wanted]).map(side => side.filter(isFree))
+function gapsOf(free: Sides, wanted: readonly Entry[]): Sides[] {
   if (free.some(side => side.length === 0)) return []
   const anchors = staying(wanted)
   const gaps = new Map<number, [Entry[], Entry[]]>()
@@ -192,7 +200,8 @@ function gapsOf([old, wanted]: Sides, isFree: (entry: Entry) => boolean): Sides[
   return [...gaps.values()].filter(([a, b]) => a.length > 0 && b.length > 0)
 }
 
-function contentText(item: unknown, hasHidden: boolean): unknown {
+/** Returns a text that is the same for equal values. */
+export function contentText(item: unknown, hasHidden = false): unknown {
   try {
     return textOf(hasHidden ? withHidden(item) : item)
   } catch {

@@ -42,8 +42,11 @@ export function listOfFacets(
         edited(dot, now) {
           if (now === undefined || !isShown(scope.peek(), now)) return
           const old = held(before, dot)
+          // The inverse may revert only some fields of a copy, such as its counters.
+          const isByValue = !restored.author && isRewritten(dot, now)
           facets.inverse(at(now), old, held(after, dot), inside)
-          if (isRewritten(dot, now)) attempt(() => facets.reconcile(at(now), child.view(old), () => undefined))
+          if (isByValue || isRewritten(dot, now))
+            attempt(() => facets.reconcile(at(now), child.view(old), () => undefined))
         },
         inserted(dot, now) {
           if (!isShown(after, dot) || !isShown(scope.peek(), now) || isRewritten(dot, now)) return false

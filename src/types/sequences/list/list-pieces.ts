@@ -63,11 +63,12 @@ export function editedRanges(now: Items, next: Items, keyOf: KeyOf & PieceHint):
 }
 
 /** Returns the ranges between the untouched stretches of at least `least` items. */
-function rangesBetween(now: Items, next: Items, { pieces, cells }: PieceTable, least: number): Replacement[] {
+function rangesBetween(now: Items, next: Items, { pieces, cells, assigned }: PieceTable, least: number): Replacement[] {
   const [oldLength, length] = [now.length, next.length]
   const touched: number[] = []
   cells.forEach((item, slot) => {
-    if (slot < oldLength && item !== now[slot]) touched.push(slot)
+    // An assigned empty row looks like the one that it replaces.
+    if (slot < oldLength && (item !== now[slot] || assigned.has(slot))) touched.push(slot)
   })
   touched.sort((a, b) => a - b)
   const ranges: Replacement[] = []

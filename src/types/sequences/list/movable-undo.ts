@@ -7,9 +7,10 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { type DotEntry, type DotFun, dotEntry, latestEntry, liveEntries } from '../../dot-fun'
 import { isBuiltOn, isRevocation, type RowUndo, revokeDeletion } from '../../facets-rows'
 import { holds } from '../../facets-shared'
-import { copyState } from '../../record-fields'
-import { isCreated, isPresent, type Row } from '../../row-marks'
+import { attempt, copyState } from '../../record-fields'
+import { isCreated, isPresent, marksOf, type Row } from '../../row-marks'
 import { edit, isFound } from '../editor'
+import { contentText } from './list-match'
 import {
   clearKeys,
   deleteKeys,
@@ -53,20 +54,35 @@ export function undoMovable(undo: ListUndo, after: MovableListState): void {
   }
 }
 
+/** Returns true if an undo has written the row again since it was `then`. If another writer did, `restored` lacks its dots. */
+function isCopy({ restored }: ListUndo, now: Row, then: Row): boolean {
+  return !restored.author && isCreated(then) && !marksOf(now).some(mark => holds(marksOf(then), mark))
+}
+
+/** Returns true if a row is a copy that shows what the change left in it. */
+function isRewritten(undo: ListUndo, key: string, next: Row): boolean {
+  const now = rowScope(undo, key).read()
+  return isCopy(undo, now, next) && contentText(undo.child.view(now[2])) === contentText(undo.child.view(next[2]))
+}
+
 function isUntouched(undo: ListUndo, key: string, made: Row): boolean {
   const now = rowScope(undo, key).peek()
-  const isMoved = standing(undo, now, positionOf(made)).length < liveEntries(positionOf(now)).length
-  return isCreated(now) && !isMoved && !isBuiltOn(undo, heldScope(undo, key), made[2])
+  const isMoved = standing(undo, now, made, positionOf(made)).length < liveEntries(positionOf(now)).length
+  return isCreated(now) && !isMoved && (isRewritten(undo, key, made) || !isBuiltOn(undo, heldScope(undo, key), made[2]))
 }
 
 function undoContent(undo: ListUndo, key: string, old: Row, next: Row): void {
-  if (old[2] !== next[2]) undo.facetsOf(undo.child).inverse(heldScope(undo, key), old[2], next[2], undo.restored)
+  if (old[2] === next[2]) return
+  const [facets, held] = [undo.facetsOf(undo.child), heldScope(undo, key)]
+  const isByValue = isRewritten(undo, key, next)
+  facets.inverse(held, old[2], next[2], undo.restored)
+  if (isByValue) attempt(() => facets.reconcile(held, undo.child.view(old[2]), () => undefined))
 }
 
 function undoMove(undo: ListUndo, key: string, old: Row, next: Row): void {
   const only = (row: Row, other: Row) => liveEntries(positionOf(row)).filter(slot => !holds(positionOf(other), slot))
   const replaced = latestEntry(only(old, next))
-  const made = standing(undo, rowScope(undo, key).peek(), only(next, old))
+  const made = standing(undo, rowScope(undo, key).peek(), next, only(next, old))
   if (replaced !== undefined && made.length > 0) putBack(undo, key, replaced, made)
 }
 
@@ -101,10 +117,11 @@ function leftOf(undo: ListUndo, slot: Dot): Left {
   return undefined
 }
 
-/** Returns the positions of an element that are among `made`, or that an undo has put in their place. */
-function standing({ restored }: ListUndo, now: Row, made: readonly Dot[]): DotFun<undefined> {
-  const names = made.map(slot => restored.find(nameOf(slot)))
-  return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)))
+/** Returns the positions of an element that are among `made`, or that an undo has put in their place, with their stamp. */
+function standing(undo: ListUndo, now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
+  const names = made.map(slot => undo.restored.find(nameOf(slot)))
+  const stamps = isCopy(undo, now, then) ? made.map(({ stamp }) => stamp) : []
+  return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)) || stamps.includes(slot.stamp))
 }
 
 /** Names a position among restored dots: an insertion writes a position and a value by one dot, which must not be mixed up. */
