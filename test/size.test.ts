@@ -77,7 +77,7 @@ const rows: readonly Row[] = [
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 22_300,
+    budget: 22_695,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6200 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3150 },
@@ -90,7 +90,7 @@ const rows: readonly Row[] = [
   },
   { what: 'all of quorum/', names: quorum, budget: 34_350, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 189_500, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 190_400, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

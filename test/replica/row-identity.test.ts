@@ -84,6 +84,9 @@ const recipes: ((all: Any[], i: number, j: number, title: string) => unknown)[] 
   (all, i) => all.splice(0, all.length, ...all.filter((_, at) => at !== i)),
 ]
 
+/** This recipe and the later ones assign to indices. */
+const firstAssigning = 7
+
 const laws = {
   'a draft keeps edits on their rows': (type: AnyCrdt, moves: boolean) =>
     fc.property(titles, steps(recipes.length), fc.boolean(), (start, edits, isReplaced) => {
@@ -101,10 +104,11 @@ const laws = {
         return own
       })
       expect(json(view(type, next))).toEqual(rows(...model.map(({ title }) => title)))
-      // A new array does not say that a row is new. In place of an empty row, it counts as an edit.
+      // A new array or an assignment does not say that a row is new. Over an empty row, it counts as an edit.
+      const mayFill = isReplaced || edits.some(([kind]) => kind >= firstAssigning)
       const expected = model.map(({ seen }) => seen)
       const got = numbersAfter(type, before, next)
-      checkNumbers(got, expected, moves, at => [model[at]?.title, isReplaced && ''].includes(start[got[at]! - 1]))
+      checkNumbers(got, expected, moves, at => [model[at]?.title, mayFill && ''].includes(start[got[at]! - 1]))
     }),
 
   'restoring an old value keeps edits on their rows': (type: AnyCrdt, moves: boolean) =>

@@ -51,15 +51,16 @@ function leavesOf(value: unknown): ReadonlyMap<string, unknown> {
   return leaves
 }
 
-/** Returns a function that finds the only row with a value at a path. It knows only the values that pass `isSought`. */
-function finder<Entry extends Row>(
-  rows: readonly Entry[],
-  isSought = (_value: unknown) => true,
-): (label: Label) => Entry | undefined {
-  const found = new Map<string, Entry | undefined>()
+/** Returns a function that finds the only row with a value at a path. It knows only the `sought` values. */
+function finder<Of>(
+  rows: readonly Of[],
+  itemOf: (row: Of) => unknown,
+  sought: ReadonlySet<unknown>,
+): (label: Label) => Of | undefined {
+  const found = new Map<string, Of | undefined>()
   for (const row of rows)
-    eachLeaf(row.item, (path, value) => {
-      const name = isSought(value) && JSON.stringify([path, value])
+    eachLeaf(itemOf(row), (path, value) => {
+      const name = sought.has(value) && JSON.stringify([path, value])
       if (name) found.set(name, found.has(name) ? undefined : row)
     })
   return label => found.get(JSON.stringify(label))
@@ -68,12 +69,12 @@ function finder<Entry extends Row>(
 /** Returns the likeness of the `changed` ones among the `rows` of a list. */
 export function likenessOf<Entry extends Row>(
   child: AnyCrdt,
-  rows: readonly Entry[],
+  rows: readonly unknown[],
   changed: readonly Entry[],
 ): Likeness<Entry> {
   const initial = leavesOf(child.view(child.bottom))
   const values = new Set(changed.flatMap(({ item }) => [...leavesOf(item).values()]))
-  const inRows = finder(rows, value => values.has(value))
+  const inRows = finder(rows, item => item, values)
   const idOf = ({ item }: Entry): unknown => {
     const id = leavesOf(item).get('id')
     return id === initial.get('id') ? undefined : id
@@ -90,7 +91,7 @@ export function likenessOf<Entry extends Row>(
   }
   return {
     eachPair(old, wanted, visit) {
-      const inWanted = finder(wanted, value => values.has(value))
+      const inWanted = finder(wanted, ({ item }) => item, values)
       for (const row of old) for (const label of labelsOf(row, true)) visit(row, inWanted(label))
     },
     isEdit(old, { item }, isInPlace, isCopied) {

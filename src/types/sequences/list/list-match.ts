@@ -14,7 +14,7 @@ import { longestIncreasing } from '../longest-increasing'
 import { replacements } from '../myers'
 import { isObject, likenessOf } from './list-likeness'
 import type { PieceHint, Trace } from './list-pieces'
-import type { Range } from './list-ranges'
+import { joined, type Range } from './list-ranges'
 import { type Items, idsOf } from './list-view'
 
 /** An item of the list or of the next array. */
@@ -32,16 +32,23 @@ export interface Entry {
 
 type Sides = readonly [old: readonly Entry[], wanted: readonly Entry[]]
 
-/** Returns the entries of all ranges in order, with their matches. O(n log n) for n entries. */
+/** Returns the ranges without their unchanged ends, and their entries in order, with matches. O(n log n) for n entries. */
 export function matchRows(
   child: AnyCrdt,
   now: Items,
   next: Items,
-  ranges: readonly Range[],
+  whole: readonly Range[],
   keyOf: KeyOf & PieceHint,
-): Sides {
+): readonly [readonly Range[], ...Sides] {
   const [old, wanted]: [Entry[], Entry[]] = [[], []]
   const draft = keyOf.tracesOf?.(now, next)
+  const ids = idsOf(next)
+  const ranges = whole.map(range => {
+    if (ids) return range
+    const rest = trimmed(range, (a, b, i, j) => a === b && (!draft || draft.at(j).from === i))
+    // Values that were read from Meldkit are frozen, and have an identity.
+    return draft || rest.wanted.some(Object.isFrozen) ? rest : trimmed(rest, valuesEqual)
+  })
   const entryOf = (item: unknown, index: number, range: number, trace?: Trace): Entry => ({
     item,
     index,
@@ -54,9 +61,9 @@ export function matchRows(
     items.forEach((item, i) => old.push(entryOf(item, at + i, range)))
     values.forEach((item, i) => wanted.push(entryOf(item, from + i, range, draft?.at(from + i))))
   })
-  if (old.length === 0 || wanted.length === 0) return [old, wanted]
+  if (old.length === 0 || wanted.length === 0) return [ranges, old, wanted]
   const oldAt = (index = -1): Entry | undefined => {
-    const entry = old[old.length === now.length ? index : countLeading(old, other => other.index < index)]
+    const entry = old[countLeading(old, other => other.index < index)]
     return entry?.index === index ? entry : undefined
   }
   const isCopied = ({ index }: Entry): boolean => draft?.copied.has(index) === true
@@ -70,7 +77,6 @@ export function matchRows(
   }
 
   // 1. By identity: the ids behind a list's value, what a draft has recorded, a key, or the same object.
-  const ids = idsOf(next)
   if (ids) {
     const own = idsOf(now)
     pairBy(
@@ -82,9 +88,6 @@ export function matchRows(
     // A row that a draft holds twice stays where it was.
     for (const entry of wanted) if (entry.trace?.from === entry.trace?.slot) pair(oldAt(entry.trace?.from), entry)
     for (const entry of wanted) pair(oldAt(entry.trace?.from), entry)
-  } else {
-    const isSame = (i: number): boolean => old.at(i)?.item === wanted.at(i)?.item && old.at(i) !== undefined
-    for (const step of [1, -1]) for (let i = Math.min(step, 0); isSame(i); i += step) pair(old.at(i), wanted.at(i))
   }
   const keyIn = ({ item }: Entry): unknown => (isObject(item) ? keyOf(item) : undefined)
   const keyed = filtered(left(), entry => keyIn(entry) !== undefined)
@@ -116,7 +119,7 @@ export function matchRows(
   // The value of a list has no other rows in common with this one.
   if (left().every(side => side.length > 0) && (!ids || isReplay)) {
     // 3. Items that have moved or changed, by content. A record that a draft has inserted is new, unless it is a copy.
-    const likeness = likenessOf(child, old, free[0])
+    const likeness = likenessOf(child, joined(whole.map(({ old }) => old)), free[0])
     for (const sides of [
       [free[0].filter(isCopied), free[1]],
       [free[0], free[1].filter(({ item, trace }) => !(isObject(item) && trace?.isInserted))],
@@ -134,7 +137,18 @@ export function matchRows(
       b.forEach((entry, i) => entry.trace?.slot ?? pairIfEdit(a[i], entry, a.length === b.length))
   }
   for (const entry of staying(wanted)) entry.stays = true
-  return [old, wanted]
+  return [ranges, old, wanted]
+}
+
+/** Returns a range without the items that are the same at its start and at its end. */
+function trimmed(
+  { at, from, old, wanted }: Range,
+  isSame: (a: unknown, b: unknown, i: number, j: number) => boolean,
+): Range {
+  let [start, i, j] = [0, old.length, wanted.length]
+  while (start < i && start < j && isSame(old[start], wanted[start], at + start, from + start)) start++
+  while (start < i && start < j && isSame(old[i - 1], wanted[j - 1], at + i - 1, from + j - 1)) [i, j] = [i - 1, j - 1]
+  return { at: at + start, from: from + start, old: old.slice(start, i), wanted: wanted.slice(start, j) }
 }
 
 const itemsOf = (entries: readonly Entry[]): Items => entries.map(({ item }) => item)

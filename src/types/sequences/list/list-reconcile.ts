@@ -34,8 +34,7 @@ export function reconcileChildren(
   if (!Array.isArray(next)) refuse('an array', next)
   const { root } = scope.read()
   const now = view(root)
-  const ranges = rangesOf(now, next as Items, keyOf, false)
-  const [, entries] = matchRows(child, now, next as Items, ranges, keyOf)
+  const [ranges, , entries] = matchRows(child, now, next as Items, rangesOf(now, next as Items, keyOf, false), keyOf)
   const isCarrying = mayCarry(child)
   const scopeOf = (index: number): Scope<unknown> => elementScope(scope, child, dotAtIndex(scope.peek(), index))
 

@@ -1,5 +1,5 @@
 /**
- * What a list shows: a readonly array that is made in O(1), see `lazy-array.ts`.
+ * The value of a list: a readonly array that is made in O(1), see `lazy-array.ts`.
  */
 import { type Attached, attached } from '../../../core/base/attached'
 import { memoByIdentity } from '../../../core/base/memo'

@@ -93,9 +93,9 @@ function reconcileMovable(
   if (!Array.isArray(next)) refuse('an array', next)
   const state = scope.read()
   const now = view(state)
-  const ranges = rangesOf(now, next as readonly unknown[], keyOf, isPlain)
-  if (isPlain && ranges.every(({ old, wanted }) => valuesEqual(old, wanted))) return
-  const [old, wanted] = matchRows(parts.child, now, next as readonly unknown[], ranges, keyOf)
+  const whole = rangesOf(now, next as readonly unknown[], keyOf, isPlain)
+  if (isPlain && whole.every(({ old, wanted }) => valuesEqual(old, wanted))) return
+  const [ranges, old, wanted] = matchRows(parts.child, now, next as readonly unknown[], whole, keyOf)
   const oldKeys = joined(ranges.map(({ at, old }) => keysAt(scope, at, old.length)))
   const keys = new Map(old.map((entry, i) => [entry.match, oldKeys[i] as string]))
   const lefts = ranges.map(({ at }) => keyBefore(state, at))
