@@ -1,0 +1,229 @@
+/**
+ * Finds the element of a list that each item of a next array continues, so that concurrent edits stay on their rows.
+ *
+ * The rules are in docs/drafts.md#rows-of-a-list. An item that continues no element is inserted.
+ */
+
+import { textOf } from '../../../core/codec/plain'
+import { valuesEqual } from '../../../core/codec/value'
+import { countLeading } from '../../../core/collections/search'
+import { mayCarry } from '../../carried'
+import type { AnyCrdt, KeyOf } from '../../contract'
+import { hiddenIn, sourceOf } from '../../view-source'
+import { longestIncreasing } from '../longest-increasing'
+import { replacements } from '../myers'
+import { isObject, likenessOf } from './list-likeness'
+import type { PieceHint, Trace } from './list-pieces'
+import { joined, type Range } from './list-ranges'
+import { type Items, idsOf } from './list-view'
+
+/** An item of the list or of the next array. */
+export interface Entry {
+  readonly item: unknown
+  readonly index: number
+  readonly range: number
+  /** The entry on the other side. */
+  match?: Entry | undefined
+  /** In the next array: true if the element keeps its position. */
+  stays?: boolean
+  readonly trace?: Trace | undefined
+  content?: unknown
+}
+
+type Sides = readonly [old: readonly Entry[], wanted: readonly Entry[]]
+
+/** Returns the ranges without their unchanged ends, and their entries in order, with matches. O(n log n) for n entries. */
+export function matchRows(
+  child: AnyCrdt,
+  now: Items,
+  next: Items,
+  whole: readonly Range[],
+  keyOf: KeyOf & PieceHint,
+): readonly [readonly Range[], ...Sides] {
+  const [old, wanted]: [Entry[], Entry[]] = [[], []]
+  const draft = keyOf.tracesOf?.(now, next)
+  const ids = idsOf(next)
+  const ranges = whole.map(range => {
+    if (ids) return range
+    const rest = trimmed(range, (a, b, i, j) => a === b && (!draft || draft.at(j).from === i))
+    // Values that were read from Meldkit are frozen, and have an identity.
+    return draft || rest.wanted.some(Object.isFrozen) ? rest : trimmed(rest, valuesEqual)
+  })
+  const entryOf = (item: unknown, index: number, range: number, trace?: Trace): Entry => ({
+    item,
+    index,
+    range,
+    trace,
+    match: undefined,
+    stays: false,
+  })
+  ranges.forEach(({ at, from, old: items, wanted: values }, range) => {
+    items.forEach((item, i) => old.push(entryOf(item, at + i, range)))
+    values.forEach((item, i) => wanted.push(entryOf(item, from + i, range, draft?.at(from + i))))
+  })
+  if (old.length === 0 || wanted.length === 0) return [ranges, old, wanted]
+  const oldAt = (index = -1): Entry | undefined => {
+    const entry = old[countLeading(old, other => other.index < index)]
+    return entry?.index === index ? entry : undefined
+  }
+  const isCopied = ({ index }: Entry): boolean => draft?.copied.has(index) === true
+  // Migrations and undo replay an edit by its result. They have no path, and their rows are in place.
+  const isReplay = keyOf.path === undefined
+  let free: Sides = [old, wanted]
+  /** Returns the entries that are still without a match. */
+  const left = (): Sides => {
+    free = filtered(free, ({ match }) => !match)
+    return free
+  }
+
+  // 1. By identity: the ids behind a list's value, what a draft has recorded, a key, or the same object.
+  if (ids) {
+    const own = idsOf(now)
+    pairBy(
+      free,
+      ({ index }) => own?.[index],
+      ({ index }) => ids[index],
+    )
+  } else if (draft) {
+    // A row that a draft holds twice stays where it was.
+    for (const entry of wanted) if (entry.trace?.from === entry.trace?.slot) pair(oldAt(entry.trace?.from), entry)
+    for (const entry of wanted) pair(oldAt(entry.trace?.from), entry)
+  }
+  const keyIn = ({ item }: Entry): unknown => (isObject(item) ? keyOf(item) : undefined)
+  const keyed = filtered(left(), entry => keyIn(entry) !== undefined)
+  if (keyed.some(side => side.length > 0)) {
+    pairBy(keyed, entry => contentText(keyIn(entry)))
+    free = filtered(left(), entry => keyIn(entry) === undefined)
+  }
+  if (!ids) {
+    const origins = keyOf.origins?.(itemsOf(free[0]), itemsOf(free[1]))
+    // Empty rows share one value, which identifies none of them.
+    const rows = new Map<unknown, Entry | undefined>()
+    for (const entry of free[0])
+      if (isObject(entry.item)) rows.set(entry.item, rows.has(entry.item) ? undefined : entry)
+    free[1].forEach((entry, i) => pair(rows.get(origins?.[i] ?? entry.item), entry))
+  }
+
+  // 2. Equal items between the same neighbours are not written.
+  const hasHidden = mayCarry(child) && left()[1].every(({ item }) => sourceOf(item))
+  const contentOf = (entry: Entry): unknown => {
+    entry.content ??= contentText(entry.item, hasHidden)
+    return entry.content
+  }
+  // Maps and sets are equal only as text.
+  const isEqual = (a: Entry, b: Entry): boolean =>
+    (!hasHidden && valuesEqual(a.item, b.item)) || contentOf(a) === contentOf(b)
+  if (draft?.copied.size) for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a.filter(isCopied), b, isEqual)
+  for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a, b, isEqual)
+
+  // The value of a list has no other rows in common with this one.
+  if (left().every(side => side.length > 0) && (!ids || isReplay)) {
+    // 3. Items that have moved or changed, by content. A record that a draft has inserted is new, unless it is a copy.
+    const likeness = likenessOf(child, joined(whole.map(({ old }) => old)), free[0])
+    for (const sides of [
+      [free[0].filter(isCopied), free[1]],
+      [free[0], free[1].filter(({ item, trace }) => !(isObject(item) && trace?.isInserted))],
+    ] as const) {
+      pairBy(sides, contentOf)
+      likeness.eachPair(...filtered(sides, ({ match }) => !match), pair)
+    }
+
+    // 4. An item in place of another is an edit of it, unless its content says otherwise.
+    const pairIfEdit = (a: Entry | undefined, b: Entry, isInPlace: boolean): void => {
+      if (a && !a.match && (isReplay || likeness.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
+    }
+    for (const b of left()[1]) pairIfEdit(oldAt(b.trace?.slot), b, true)
+    for (const [a, b] of gapsOf(left(), wanted))
+      b.forEach((entry, i) => entry.trace?.slot ?? pairIfEdit(a[i], entry, a.length === b.length))
+  }
+  for (const entry of staying(wanted)) entry.stays = true
+  return [ranges, old, wanted]
+}
+
+/** Returns a range without the items that are the same at its start and at its end. */
+function trimmed(
+  { at, from, old, wanted }: Range,
+  isSame: (a: unknown, b: unknown, i: number, j: number) => boolean,
+): Range {
+  let [start, i, j] = [0, old.length, wanted.length]
+  while (start < i && start < j && isSame(old[start], wanted[start], at + start, from + start)) start++
+  while (start < i && start < j && isSame(old[i - 1], wanted[j - 1], at + i - 1, from + j - 1)) [i, j] = [i - 1, j - 1]
+  return { at: at + start, from: from + start, old: old.slice(start, i), wanted: wanted.slice(start, j) }
+}
+
+const itemsOf = (entries: readonly Entry[]): Items => entries.map(({ item }) => item)
+
+function filtered([old, wanted]: Sides, test: (entry: Entry) => boolean): Sides {
+  return [old.filter(test), wanted.filter(test)]
+}
+
+function pair(a: Entry | undefined, b: Entry | undefined): void {
+  if (!a || !b || a.match || b.match) return
+  a.match = b
+  b.match = a
+}
+
+type NameOf = (entry: Entry) => unknown
+
+/** Pairs entries with the same name, those with equal names in order. */
+function pairBy([old, wanted]: Sides, ofOld: NameOf, ofWanted = ofOld): void {
+  if (old.length === 0 || wanted.length === 0) return
+  const named = new Map<unknown, Entry[]>()
+  for (const entry of old.toReversed()) {
+    const name = ofOld(entry)
+    if (!entry.match && !named.get(name)?.push(entry)) named.set(name, [entry])
+  }
+  for (const entry of wanted) if (!entry.match) pair(named.get(ofWanted(entry))?.pop(), entry)
+}
+
+/** Pairs as many equal entries as keep their order. */
+function pairInOrder(old: readonly Entry[], wanted: readonly Entry[], isEqual: (a: Entry, b: Entry) => boolean): void {
+  let [i, j] = [0, 0]
+  const edits = replacements(old.length, wanted.length, (a, b) => isEqual(old[a] as Entry, wanted[b] as Entry))
+  for (const { at, removed, to } of [...edits, { at: old.length, removed: 0, to: 0 }]) {
+    while (i < at) pair(old[i++], wanted[j++])
+    ;[i, j] = [at + removed, to]
+  }
+}
+
+/** Returns the most matched items that keep their order. An element that goes to another range has to move. */
+function staying(wanted: readonly Entry[]): readonly Entry[] {
+  const matched = wanted.filter(({ match, range }) => match?.range === range)
+  // From the end, so that the first of two swapped items stays.
+  const indices = matched.map(({ match }) => -(match as Entry).index).reverse()
+  if (indices.every((index, i) => i === 0 || (indices[i - 1] as number) < index)) return matched
+  const kept = longestIncreasing(indices)
+  return matched.filter((_, i) => kept.has(matched.length - 1 - i))
+}
+
+/** Returns the free entries between each two elements that stay, where both sides have some. */
+function gapsOf(free: Sides, wanted: readonly Entry[]): Sides[] {
+  if (free.some(side => side.length === 0)) return []
+  const anchors = staying(wanted)
+  const gaps = new Map<number, [Entry[], Entry[]]>()
+  free.forEach((entries, side) => {
+    let passed = 0
+    for (const entry of entries) {
+      while (((side ? anchors[passed] : anchors[passed]?.match)?.index ?? entry.index) < entry.index) passed++
+      // Both numbers only grow, so their sum tells gaps apart.
+      const gap = gaps.get(passed + entry.range) ?? [[], []]
+      gaps.set(passed + entry.range, gap)
+      gap[side]?.push(entry)
+    }
+  })
+  return [...gaps.values()].filter(([a, b]) => a.length > 0 && b.length > 0)
+}
+
+/** Returns a text that is the same for equal values. */
+export function contentText(item: unknown, hasHidden = false): unknown {
+  try {
+    return textOf(hasHidden ? withHidden(item) : item)
+  } catch {
+    // Not JSON: the type of the row refuses it, with the path.
+    return item
+  }
+}
+
+function withHidden(view: unknown): unknown {
+  return [view, hiddenIn(view).map(({ name, type, state }) => [name, withHidden(type.view(state))])]
+}
