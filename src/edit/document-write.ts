@@ -6,15 +6,15 @@
 
 import { type Dot, dotText } from '../core/clock/dot'
 import type { Json } from '../core/codec/value'
-import { deletedName, opNamed } from '../types/sequences/rich-text/mark-op'
+import { deletedName, opNamed, standInName } from '../types/sequences/rich-text/mark-op'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { OpenRich } from '../types/sequences/rich-text/rich-edit'
+import type { Repair } from '../types/sequences/rich-text/rich-repairs'
 import { dotAtIndex } from '../types/sequences/span-tree'
 import { isLineStart, lineFeedFrom } from '../types/sequences/text/pairs'
 import type { TextEdit, TextState } from '../types/sequences/text/text'
 import { textBetween } from '../types/sequences/text/text-value'
 import { type Changes, changedRange, moved, newLength, oldLength } from './changes'
-import { formatsNear, type Repair, standInName } from './document-repairs'
 
 /** Returns methods that put a deleted spacer at the start of each new line. */
 export function spaced(tools: DocumentTools, edit: OpenRich, changes: readonly Repair[]): TextEdit {
@@ -72,7 +72,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     newEnd = lineFeedFrom(text, at, 1)
     if (newEnd === text.root.visible) break
     const id = tools.lineId(old, oldEnd)
-    const [line = id, base] = tools.originOf(tools.winnersOf(before, oldEnd))
+    const [line = id, base] = tools.originAt(before, oldEnd)
     setLine(newEnd, line, base)
     // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
     const [first, last] = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1].map(i => dotAtIndex(old, i)) as [Dot, Dot]
@@ -87,7 +87,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
       setLine(rest, tools.lineId(text, newEnd))
   }
   // What this user wrote or joined is not a deleted line.
-  for (const { from, to, winners } of formatsNear(tools, state, ...changedRange(changes)))
+  for (const { from, to, winners } of tools.formatsNear(state, ...changedRange(changes)))
     if (opNamed(winners, deletedName))
       tools.markDeleted(
         edit,

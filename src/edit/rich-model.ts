@@ -10,11 +10,11 @@ import type { AnyCrdt } from '../types/contract'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
+import type { Repair } from '../types/sequences/rich-text/rich-repairs'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
 import { isLineStart } from '../types/sequences/text/pairs'
 import { asSet, type Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
-import { type Repair, repairsNear } from './document-repairs'
 import { endId, spaced, trackLines } from './document-write'
 import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
@@ -85,7 +85,7 @@ export function richModel(
           wasOpenEnded ? { delete: 1 } : { insert: '\n' },
         ]
       },
-      repairs: (state, from, to) => (tools ? repairsNear(tools, state as RichTextState, from, to).map(shown) : []),
+      repairs: (state, from, to) => tools?.repairsNear(state as RichTextState, from, to).map(shown) ?? [],
       write(given, changes, read) {
         const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())

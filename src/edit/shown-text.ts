@@ -6,9 +6,10 @@
  */
 
 import { invariant, show } from '../core/base/error'
+import type { Dot } from '../core/clock/dot'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
-import { type Cursor, cursorOf, indexOf } from '../types/sequences/cursor'
+import { type Cursor, cursorOf, indexBeside } from '../types/sequences/cursor'
 import { isLineStart } from '../types/sequences/text/pairs'
 import type { TextEdit } from '../types/sequences/text/text'
 import type { StructState } from '../types/struct'
@@ -134,8 +135,12 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
     locate(selection) {
       if (selection?.text !== name) return undefined
       try {
-        const [anchor, head] = [selection.anchor, selection.head].map(cursor => {
-          const [index, shift] = [indexOf(textOf(base), cursor), Number(cursor.side === 'before')]
+        const [anchor, head] = [selection.anchor, selection.head].map(({ dot, side }) => {
+          const [text, shift] = [textOf(base), Number(side !== 'after')]
+          const index =
+            dot === null
+              ? shift * text.root.visible
+              : indexBeside(text, { id: dot.replace(/.*?@/, ''), counter: Number.parseInt(dot, 10) } as Dot, !shift)
           return index === undefined ? index : moved(model.toShown(base, index) + shift, repairs) - shift
         })
         return anchor === undefined || head === undefined ? undefined : { anchor, head }

@@ -34,6 +34,8 @@ export interface Commands {
   /** Presses Backspace at the start of the word's line. */
   join(word: string): unknown
   deleteLine(word: string): unknown
+  /** Deletes from the second letter of one word up to the second letter of another. */
+  deleteBetween(from: string, to: string): unknown
   heading(word: string): unknown
   quote(word: string): unknown
   align?(word: string): unknown
@@ -96,6 +98,8 @@ function onView(view: EditorView) {
       const $at = view.state.doc.resolve(startOf(view, word))
       view.dispatch(view.state.tr.deleteRange($at.before(), $at.after()))
     },
+    deleteBetween: (from: string, to: string) =>
+      view.dispatch(view.state.tr.delete(startOf(view, from) + 1, startOf(view, to) + 1)),
     attribute(type: string, name: string, value: string) {
       const found: number[] = []
       view.state.doc.descendants((node, at) => void (node.type.name === type && found.push(at)))
@@ -207,6 +211,8 @@ function lexicalDriver(handle: TextHandle): Driver {
         selection.removeText()
       }),
     deleteLine: word => update(word, () => $block(word).remove()),
+    deleteBetween: (from, to) =>
+      update(from, selection => [selection.focus.set($node(to).getKey(), 1, 'text'), selection.removeText()], 1),
     heading: word => update(word, () => $block(word).replace($createHeadingNode('h2'), true)),
     quote: word => update(word, () => $block(word).replace($createQuoteNode(), true)),
     align: word => update(word, () => editor.dispatchCommand(lexical.FORMAT_ELEMENT_COMMAND, 'center')),
@@ -266,6 +272,7 @@ function quillDriver(handle: TextHandle): Driver {
     },
     join: word => press('Backspace', at(word)),
     deleteLine: word => quill.deleteText(at(word), word.length + 1, 'user'),
+    deleteBetween: (from, to) => quill.deleteText(at(from) + 1, at(to) - at(from), 'user'),
     heading: word => line(word, 'header', 2),
     quote: word => line(word, 'blockquote', true),
     align: word => line(word, 'align', 'center'),

@@ -36,7 +36,7 @@ describe.each(isDeep ? editors.slice(0, 3) : [])('%s, where the type lets commen
 const [format, attributes, text] = Object.keys(laws) as [Law, Law, Law]
 
 const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][] = [
-  ['a split or joined line gets a new id', format, () => ({ originOf: () => ['other', undefined] })],
+  ['a split or joined line gets a new id', format, () => ({ originAt: () => ['other', undefined] })],
   [
     'a mark is written as a whole',
     attributes,

@@ -69,6 +69,7 @@ export const laws = {
     ['the middle of a deleted line', lines, e => e.deleteLine('milk'), e => e.type('milk', 2, 'X'), 'one / X / end'],
     ['the end of a deleted heading', '<h2>milk</h2><p>end</p>', e => e.deleteLine('milk'), e => e.type('milk', 4, 'X'), '# X / end'],
     ['two deleted lines', `${lines}<p>z</p>`, both(e => e.deleteLine('milk'), e => e.deleteLine('end')), both(e => e.type('milk', 1, 'X'), e => e.type('end', 1, 'Y')), 'one / X / Y / z'],
+    ['a line inside a deleted range', '<p>one</p><h2>milk</h2><p>end</p>', e => e.deleteBetween('one', 'end'), e => e.type('milk', 2, 'X'), 'o / # X / nd'],
     ['the line after a deleted one', lines, e => e.deleteLine('milk'), e => e.type('end', 0, 'X'), 'one / Xend'],
     ['a deleted row', table, e => e.deleteRow('10'), e => e.type('20', 2, '5'), '| 5 / 30 | 40 / end'],
     ['a deleted last row', table, e => e.deleteRow('30'), e => e.type('40', 2, '5'), '10 | 20 / | 5 / end'],

@@ -13,7 +13,6 @@ import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tr
 import { contestOf, layoutOf, probeOf } from './mark-layout'
 import { marksFrom, probeOfIndex } from './mark-lookup'
 import { type Anchor, anchorAt, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
-import { isWithinRange } from './mark-range'
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
 
@@ -73,8 +72,15 @@ function counts(state: RichTextState, entry: MarkEntry, element: Probe): boolean
   if (element(op.start) > 0 || (op.end !== null && element(op.end) < 0)) return false
   const winners = winnersAt(layoutOf(state).tree, element)
   if (winners.includes(entry)) return true
-  const hides = (other: MarkEntry): boolean =>
-    contestOf(other) === op.name && compareRanks(other, entry) > 0 && isWithinRange(state[0], op, other.value as MarkOp)
+  const hides = (other: MarkEntry): boolean => {
+    const { start, end } = other.value as MarkOp
+    return (
+      contestOf(other) === op.name &&
+      compareRanks(other, entry) > 0 &&
+      (probeOf(state[0], op.start) as Probe)(start) <= 0 &&
+      (!end || (!!op.end && (probeOf(state[0], op.end) as Probe)(end) >= 0))
+    )
+  }
   // The hidden operations are searched only for one that the winner hides in part.
   return !op.overlaps && !winners.some(hides) && ![...opsBetween(state, element, element)].some(hides)
 }

@@ -61,6 +61,11 @@ export function winnersOf(state: RichTextState, index: number): readonly MarkEnt
   return winnersAt(layoutOf(state).tree, probeOfIndex(state[0], index))
 }
 
+/** Returns the marks of the unit with an index, or none at the end of the text. */
+export function marksAt(state: RichTextState, index: number): Marks {
+  return marksFrom(index < state[0].root.visible ? winnersOf(state, index) : [])
+}
+
 /** A range of indices with the same winners. */
 export interface Format {
   readonly from: number

@@ -9,7 +9,7 @@ import { dotAtIndex } from '../span-tree'
 import { lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Fields, fieldsOf, type Origin, originOf, patched } from './mark-fields'
-import { formatsIn, type Marks, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { formatsIn, type Marks, marksAt, valueIn, winnersOf } from './mark-lookup'
 import { labelOf, type MarkEntry, markOp, type Rule, separator } from './mark-op'
 import { type MarkRange, rangeOf } from './mark-range'
 import type { OpenRich } from './rich-edit'
@@ -49,7 +49,7 @@ export function mergeMark(
       : fieldsOf(name, whole)
   const wanted = asFields(checkValue(value) as Json)
   const winnersAt = (index: number): readonly MarkEntry[] => winnersOf(scope.read(), index)
-  const shownAt = (index: number): Json => valueIn(marksFrom(winnersAt(index)), name)
+  const shownAt = (index: number): Json => valueIn(marksAt(scope.read(), index), name)
 
   /**
    * The patch of a line also covers the line feed of a concurrent split, and that of the next line for a concurrent join. The patch
@@ -73,7 +73,10 @@ export function mergeMark(
       const target = parent && !parent.includes('Item') ? '' : line
       // A concurrent change of the nesting may keep a parent that this one removes.
       if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
-      const [older, newer] = [was, now].map(part => ({ __proto__: null, ...(part as Marks) })) as [Marks, Marks]
+      const [older, newer] = [was, now].map(part => ({ __proto__: null, ...(part as Marks) })) as unknown as [
+        Marks,
+        Marks,
+      ]
       if (groups.test(path.join('\n')))
         for (const key in { ...older, ...newer }) patch(older[key], newer[key], ...path, key)
       else write(isBlock ? reach(target) : range, now === undefined ? [] : [now], [name, target, ...path])

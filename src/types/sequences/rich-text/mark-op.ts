@@ -51,6 +51,9 @@ export const separator = '\x1f'
 /** The name of the operation that covers a deleted line. Its value is an array with the line's block. */
 export const deletedName = '\x1f'
 
+/** The name of the operation on a line feed that several users may store. Its value is the id of the line. */
+export const standInName = '\x1fstandIn'
+
 /** Whether a value can be the name of a mark. */
 export function isMarkName(name: unknown): name is string {
   return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)

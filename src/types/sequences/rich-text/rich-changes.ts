@@ -116,7 +116,8 @@ function append(out: RichChange[], step: { retain: number } | { insert: string }
   else out.push(Object.keys(marks).length === 0 ? step : { ...step, marks })
 }
 
-function difference(was: Marks, is: Marks): Marks {
+/** Returns the marks that differ, with null for removed ones. */
+export function difference(was: Marks, is: Marks): Marks {
   const changed: Record<string, Json> = {}
   for (const name of Object.keys({ ...was, ...is }).sort())
     if (!valuesEqual(valueIn(was, name), valueIn(is, name))) changed[name] = valueIn(is, name)

@@ -7,13 +7,12 @@ import { dotAtIndex } from '../span-tree'
 import { type Probe, winnersAt } from './boundary-tree'
 import { originOf } from './mark-fields'
 import { layoutOf, probeOf } from './mark-layout'
-import { formatsIn, indexOfAnchor, marksFrom, winnersOf } from './mark-lookup'
+import { indexOfAnchor, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
 import {
   anchorAt,
   deletedName,
   isMarkName,
-  type MarkEntry,
   type MarkOp,
   type MarkRules,
   markOp,
@@ -23,6 +22,7 @@ import {
 import { rangeOf } from './mark-range'
 import { insertAfter, type OpenRich, writeRange } from './rich-edit'
 import { richHistory } from './rich-history'
+import { formatsNear, repairsNear } from './rich-repairs'
 import { type RichTextState, writeOp } from './rich-state'
 import { checkRules, type RichText, richType } from './rich-text'
 
@@ -46,14 +46,12 @@ const anyNames: NameCodec = {
 }
 
 const tools = {
-  formatsIn,
-  indexOfAnchor,
-  marksFrom,
+  formatsNear,
+  repairsNear,
   lineId,
   mergeMark,
-  winnersOf,
   writeRange,
-  originOf: (winners: readonly MarkEntry[]) => originOf(winners, 'block'),
+  originAt: (state: RichTextState, index: number) => originOf(winnersOf(state, index), 'block'),
   insertAfter,
   /** Marks a line as deleted, with all that others insert from its very start. Null removes that mark. */
   markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to: number, value: Json): void {

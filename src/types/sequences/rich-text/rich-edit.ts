@@ -16,7 +16,7 @@ import { wellFormed } from '../text/unicode'
 import { markedGap } from './mark-gap'
 import { opsLabelled } from './mark-labels'
 import { layoutOf } from './mark-layout'
-import { formatsIn, indexOfAnchor, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { formatsIn, indexOfAnchor, marksAt, marksFrom, valueIn, winnersOf } from './mark-lookup'
 import { labelDot, labelOf, type MarkEntry, type MarkOp, markOp, type Rule } from './mark-op'
 import { rangeOf } from './mark-range'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
@@ -127,7 +127,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
     const visible = this.length
     if (!Number.isInteger(index) || index < 0 || index > visible)
       throw wrong('marksAt', `an index from 0 to ${visible}, as the text has ${visible} units`, index)
-    return marksFrom(index < visible ? winnersOf(this.scope.read(), index) : [])
+    return marksAt(this.scope.read(), index)
   },
   removeMark(id) {
     const { scope } = this

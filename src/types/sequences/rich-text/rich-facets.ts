@@ -11,9 +11,10 @@ import { contribution } from '../../dot-fun'
 import { readStruct, reconcilePart, refuse, storedValue } from '../../plain'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
-import { formatsIn, type Marks, valueIn } from './mark-lookup'
+import { formatsIn, type Marks, marksFrom, valueIn } from './mark-lookup'
 import { labelDot, labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
 import { indexMarks } from './mark-walk'
+import { difference } from './rich-changes'
 import { richEdit, writeRange } from './rich-edit'
 import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
 import type { RichSpan, RichValue } from './rich-view'
@@ -51,7 +52,7 @@ export function reconcileRich(
     refuse('"text" to equal the text of "spans" (or pass only one of them)', text)
   reconcileText(textScope(scope, kind), joined)
   const before = view(scope.read()).spans
-  reconcileValues(scope, before, wanted, kind)
+  reconcileValues(scope, wanted, kind)
   reconcileSets(scope, before, wanted, kind)
 }
 
@@ -70,42 +71,23 @@ function readSpan(span: unknown, kind: RichKind, keyOf: KeyOf): RichSpan {
 }
 
 /** Marks and unmarks what differs in marks that do not overlap. */
-function reconcileValues(
-  scope: Scope<RichTextState>,
-  now: readonly RichSpan[],
-  wanted: readonly RichSpan[],
-  kind: RichKind,
-): void {
-  const names = new Set([...now, ...wanted].flatMap(span => Object.keys(span.marks)))
-  for (const name of [...names].sort()) {
-    const rule = ruleFor(kind, name) as MarkRule
-    if (rule.overlaps === true) continue
-    const edits: { from: number; to: number; readonly value: Json }[] = []
-    eachPair(now, wanted, (ours, theirs, from, to) => {
-      const value = valueIn(theirs, name)
-      if (valuesEqual(valueIn(ours, name), value)) return
-      const last = edits.at(-1)
-      if (last !== undefined && last.to === from && valuesEqual(last.value, value)) last.to = to
-      else edits.push({ from, to, value })
-    })
-    for (const { from, to, value } of edits) writeRange(scope, [from, to], rule, name, value, null)
+function reconcileValues(scope: Scope<RichTextState>, wanted: readonly RichSpan[], kind: RichKind): void {
+  const state = scope.read()
+  const edits = new Map<string, { from: number; to: number; readonly value: Json }[]>()
+  let at = 0
+  for (const { text, marks } of wanted) {
+    for (const { from, to, winners } of formatsIn(state, at, at + text.length))
+      for (const [name, value] of Object.entries(difference(marksFrom(winners), marks))) {
+        const last = edits.get(name)?.at(-1)
+        if (last?.to === from && valuesEqual(last.value, value)) last.to = to
+        else edits.get(name)?.push({ from, to, value }) ?? edits.set(name, [{ from, to, value }])
+      }
+    at += text.length
   }
-}
-
-/** Calls `visit` with the marks of both at each piece that neither cuts. */
-function eachPair(
-  a: readonly RichSpan[],
-  b: readonly RichSpan[],
-  visit: (a: Marks, b: Marks, from: number, to: number) => void,
-): void {
-  let [i, j, at] = [0, 0, 0]
-  let [endA, endB] = [a[0]?.text.length ?? 0, b[0]?.text.length ?? 0]
-  while (i < a.length && j < b.length) {
-    const to = Math.min(endA, endB)
-    if (to > at) visit((a[i] as RichSpan).marks, (b[j] as RichSpan).marks, at, to)
-    at = to
-    if (endA === to) endA += a[++i]?.text.length ?? 0
-    if (endB === to) endB += b[++j]?.text.length ?? 0
+  for (const name of [...edits.keys()].sort()) {
+    const rule = ruleFor(kind, name) as MarkRule
+    for (const { from, to, value } of rule.overlaps ? [] : (edits.get(name) ?? []))
+      writeRange(scope, [from, to], rule, name, value, null)
   }
 }
 

@@ -31,7 +31,7 @@ import {
   markOp,
   opAt,
 } from './mark-op'
-import { comparePlaces, locate, placeOf, rangeOf } from './mark-range'
+import { locate, rangeOf } from './mark-range'
 import { opsBetween } from './mark-search'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
@@ -186,27 +186,25 @@ function eachStack(
   entries: readonly MarkEntry[],
   visit: (stack: readonly MarkEntry[], start: Anchor | null, end: Anchor | null) => void,
 ): void {
+  // The end of the text is no event.
   const events = entries.flatMap(entry => {
     const { start, end } = opOf(entry)
-    const [from, to] = [placeOf(text, start, -1), placeOf(text, end, 1)]
-    return from && to && comparePlaces(from, to) < 0
-      ? [
-          { place: from, anchor: start, entry },
-          { place: to, anchor: end, entry },
-        ]
-      : []
+    const [from, to] = [probeOf(text, start), probeOf(text, end)]
+    if (!from || !to || (end && from(end) <= 0)) return []
+    return [{ probe: from, anchor: start, entry }, ...(end ? [{ probe: to, anchor: end, entry }] : [])]
   })
   const stack: MarkEntry[] = []
-  let last: (typeof events)[number] | undefined
-  for (const event of events.sort((a, b) => comparePlaces(a.place, b.place))) {
-    if (last === undefined || comparePlaces(event.place, last.place) !== 0) {
-      if (last !== undefined) visit(stack, last.anchor, event.anchor)
-      last = event
+  let last: Anchor | null = null
+  for (const event of events.sort((a, b) => b.probe(a.anchor))) {
+    if (event.probe(last) !== 0) {
+      visit(stack, last, event.anchor)
+      last = event.anchor
     }
     const at = countLeading(stack, other => compareRanks(other, event.entry) < 0)
     if (stack[at] === event.entry) stack.splice(at, 1)
     else stack.splice(at, 0, event.entry)
   }
+  visit(stack, last, null)
 }
 
 /** Gives copied letters the marks that the originals had. */
