@@ -1,5 +1,6 @@
 // `npm run check:peers`: no optional peer dependency blocks an install, the built package works with the oldest supported version of
 // each, and it explains an unsupported one. `--deep` adds versions in between, and the two largest packages: etcd3 and Monaco.
+// The Lexical binding runs its tests without a DOM with the oldest Lexical, and under `--deep` with every minor version.
 // It skips servers that are not installed, unless REQUIRE_SERVERS=1.
 
 import { spawnSync } from 'node:child_process'
@@ -9,7 +10,7 @@ import { dirname, join } from 'node:path'
 import { ensureBuilt } from './build.mjs'
 import { root, runNpm } from './ensure-install.mjs'
 import { installApart } from './install-apart.mjs'
-import { oldest, others, refused } from './peers.mjs'
+import { lexicals, oldest, others, refused } from './peers.mjs'
 import { importTs } from './run-ts.mjs'
 
 /** Packages that an application installs in the same version as a peer. */
@@ -29,6 +30,8 @@ try {
 } finally {
   await stop()
 }
+// The last one is the project's own, which `npm run test:editors` runs.
+for (const version of lexicals.slice(0, isDeep ? -1 : 1)) checkLexical(version)
 if (isDeep) checkMonaco()
 
 function report(what, problem) {
@@ -101,21 +104,33 @@ function isExplanation(error, entry) {
   return new RegExp(`^InvariantError: .* ${name} ${version.replace(/(\.0)+$/, '')} `, 'i').test(error)
 }
 
-/** Runs the browser tests of Monaco in a copy of the project. */
-function checkMonaco() {
-  const cwd = folderWith(monaco)
+/** Runs the files of test/editors that match `name` in a copy of the project, which `adapt` may change first. */
+function checkEditor(name, peers, adapt = () => {}) {
+  const cwd = folderWith(peers)
   const configs = readdirSync(root).filter(name => name.startsWith('tsconfig'))
   for (const path of ['src', 'test', 'examples', 'scripts', 'bench', 'package.json', 'vitest.config.ts', ...configs])
     cpSync(join(root, path), join(cwd, path), { recursive: true })
-  // This version has the editor and its features under other paths.
-  const driver = join(cwd, 'test', 'editors', 'drivers', 'monaco.ts')
-  const code = readFileSync(driver, 'utf8')
-    .replace('monaco-editor/editor', 'monaco-editor/esm/vs/editor/editor.api.js')
-    .replace('features/find/register', 'esm/vs/editor/contrib/find/browser/findController.js')
-    .replace('features/linesOperations/register', 'esm/vs/editor/contrib/linesOperations/browser/linesOperations.js')
-  writeFileSync(driver, code)
-  const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', 'editors/monaco']
+  adapt(cwd)
+  const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', `editors/${name}`]
   const env = { ...process.env, MELDKIT_TESTS: 'editors' }
   const { status } = spawnSync(process.execPath, args, { cwd, env, stdio: 'inherit' })
-  report(`meldkit/editor/monaco works with ${specsOf(monaco)}`, status !== 0 && 'See above.')
+  report(`the tests of ${name} pass with ${specsOf(peers)[0]}`, status !== 0 && 'See above.')
+}
+
+function checkLexical(version) {
+  const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const names = ['lexical', ...Object.keys(devDependencies).filter(name => name.startsWith('@lexical/'))]
+  checkEditor('lexical-headless', Object.fromEntries(names.map(name => [name, version])))
+}
+
+function checkMonaco() {
+  checkEditor('monaco', monaco, cwd => {
+    // This version has the editor and its features under other paths.
+    const driver = join(cwd, 'test', 'editors', 'drivers', 'monaco.ts')
+    const code = readFileSync(driver, 'utf8')
+      .replace('monaco-editor/editor', 'monaco-editor/esm/vs/editor/editor.api.js')
+      .replace('features/find/register', 'esm/vs/editor/contrib/find/browser/findController.js')
+      .replace('features/linesOperations/register', 'esm/vs/editor/contrib/linesOperations/browser/linesOperations.js')
+    writeFileSync(driver, code)
+  })
 }

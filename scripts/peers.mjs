@@ -1,9 +1,12 @@
 // The versions of optional peer dependencies that scripts/check-peers.mjs runs. docs/imports.md lists the oldest ones for users.
 
+/** The Lexical binding uses private fields, so it supports only these versions: the last release of each minor version. */
+export const lexicals = ['0.38.2', ...Array.from({ length: 15 }, (_, i) => `0.${39 + i}.0`)]
+
 /** The oldest supported version of each peer, by the entry point that needs it. */
 export const oldest = {
   'editor/codemirror': { '@codemirror/commands': '6.2.0', '@codemirror/state': '6.5.2', '@codemirror/view': '6.0.0' },
-  'editor/lexical': { lexical: '0.38.2' },
+  'editor/lexical': { lexical: lexicals[0] },
   'editor/monaco': { 'monaco-editor': '0.52.0' },
   'editor/prosemirror': {
     'prosemirror-model': '1.19.0',

@@ -16,4 +16,5 @@ export function checkPeer(name: string, oldest: string, isSupported: boolean): v
 export const checkPeerVersion = (name: string, oldest: string, version = ''): void =>
   checkPeer(name, oldest, sortable(version) >= sortable(oldest))
 
-const sortable = (version: string): string => version.replace(/\d+/g, digits => digits.padStart(9, '0'))
+/** Returns a string that sorts in the order of versions. */
+export const sortable = (version: string): string => version.replace(/\d+/g, digits => digits.padStart(9, '0'))

@@ -25,7 +25,7 @@ import {
   type UpdateListenerPayload,
 } from 'lexical'
 import { invariant } from '../../core/base/error'
-import { checkPeerVersion } from '../../core/base/peer-version'
+import { checkPeerVersion, sortable } from '../../core/base/peer-version'
 import type { Binding, BindingOptions, EditorAdapter, EditorUpdate, TextHandle } from '../adapter'
 import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'
@@ -61,7 +61,11 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {
     return 'bindLexical: expected a Lexical editor that is not bound yet. Do not call it during an update.'
   })
-  checkPeerVersion('lexical', '0.38.2', (editor.constructor as typeof LexicalEditor).version)
+  const { version } = editor.constructor as typeof LexicalEditor
+  checkPeerVersion('lexical', '0.38.2', version)
+  if (sortable(version as string) >= sortable('0.54'))
+    // biome-ignore lint/suspicious/noConsole: a newer version may well work, so it must not stop an application.
+    console.warn('bindLexical: untested version. Use lexical 0.53.')
   let tag = ''
   const model: EditorAdapter['model'] = type => {
     tag = type.tag
