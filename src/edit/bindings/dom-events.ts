@@ -3,7 +3,7 @@
  */
 
 import type { Editable } from '../adapter'
-import { enableEditMenu } from './edit-menu'
+import { enableEditMenu, isMenuBehind } from './edit-menu'
 
 /** Adds listeners that run before those of the editor. Returns a function that removes them. */
 export function listen(
@@ -32,17 +32,13 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
     isComposing = next
     core.compose(next)
   }
-  const isMenuBehind = (): boolean =>
-    (['undo', 'redo'] as const).some(
-      name => core.can(name) && element.ownerDocument.queryCommandEnabled?.(name) === false,
-    )
   const updateMenu = (): void => {
-    if (isComposing || !isMenuShared || !element.matches(':focus') || !isMenuBehind()) return
+    if (isComposing || !isMenuShared || !element.matches(':focus') || !isMenuBehind(element, core)) return
     decoy ??= element.ownerDocument.createElement('div')
     decoy.onbeforeinput = beforeinput
     enableEditMenu(element, decoy)
     // A browser may keep a history for each element.
-    isMenuShared = !isMenuBehind()
+    isMenuShared = !isMenuBehind(element, core)
   }
   const updateMenuSoon = (): unknown => setTimeout(updateMenu)
   const beforeinput = (event: InputEvent): void => {

@@ -10,6 +10,7 @@ import type { Binding, BindingOptions, EditorUpdate, TextHandle } from '../adapt
 import { applied, type Changes, newLength, oldLength } from '../changes'
 import { editable } from '../editable'
 import { forwardEvents, historyCommand, listen } from './dom-events'
+import { isMenuBehind, withoutEvents } from './edit-menu'
 
 /**
  * Keeps a `textarea` or an `input` in sync with a text field.
@@ -77,11 +78,26 @@ export function bindTextarea(
     void overlay?.then(mirror => mirror.draw(carets))
   }
 
+  /** Firefox enables Undo and Redo only from the element's own history, which `show` clears. So it gets one step in each direction. */
+  function enableContextMenu(): void {
+    const document = element.ownerDocument
+    if (!element.matches(':focus') || !isMenuBehind(element, core)) return
+    const { value, selectionStart, selectionEnd, selectionDirection } = element
+    withoutEvents(document, () => {
+      element.selectionStart = selectionEnd
+      for (const command of ['insertText', 'delete', 'insertText', 'undo']) document.execCommand(command, false, '.')
+    })
+    // `maxlength` may have refused the insertions.
+    if (element.value !== value) element.value = value
+    element.setSelectionRange(selectionStart, selectionEnd, selectionDirection ?? undefined)
+  }
+
   const stops = [
     core.destroy,
     forwardEvents(element, core),
     listen(element, {
       beforeinput: report,
+      contextmenu: enableContextMenu,
       focus: report,
       blur: report,
       selectionchange: report,
