@@ -1,6 +1,7 @@
 import { playwright } from '@vitest/browser-playwright'
 import { defineConfig } from 'vitest/config'
 import { launchOptions } from './scripts/chromium.mjs'
+import { firefox, firefoxOptions } from './scripts/firefox.mjs'
 import { alias } from './vitest.config.ts'
 
 // What only a browser has: IndexedDB, Web Locks, channels between tabs. `npm run test:browser`.
@@ -25,7 +26,14 @@ export default defineConfig({
           '--disable-sync',
         ),
       }),
-      instances: [{ browser: 'chromium' }],
+      // Firefox resolves no names.
+      api: { host: '127.0.0.1' },
+      instances: [
+        { browser: 'chromium' },
+        ...(firefox
+          ? [{ browser: 'firefox' as const, provider: playwright({ launchOptions: firefoxOptions() }) }]
+          : []),
+      ],
     },
   },
 })

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { entries } from './scripts/entries.mjs'
+import { firefox } from './scripts/firefox.mjs'
 import { claims } from './test/support/claims.ts'
 import { isDeep, isLong, isSearch, isSlow } from './test/support/depth.ts'
 import { plainExports } from './test/support/plain-exports.ts'
@@ -69,12 +70,16 @@ const searching = () =>
 const plugins = [plainExports(here('./src/'))]
 
 /** What needs servers of others, processes that are killed, or a browser is a run of its own: `npm run test:servers` and so on. */
-const apart = (name: string) => ({
+const apart = (name: string, options = {}) => ({
   extends: true as const,
   plugins,
   // Loading src/ anew for each file would take a sixth of the time.
-  test: { name, include: [`test/${name}/**/*.test.ts`], isolate: false },
+  test: { name, include: [`test/${name}/**/*.test.ts`], isolate: false, ...options },
 })
+
+/** Each file of test/editors runs in both browsers, unless its name says that it needs none. */
+const inFirefox = { name: 'firefox', env: { MELDKIT_BROWSER: 'firefox' }, exclude: ['**/*headless*'] }
+const editors = [apart('editors', { name: 'chromium' }), ...(firefox ? [apart('editors', inFirefox)] : [])]
 
 const usual = {
   extends: true as const,
@@ -132,6 +137,6 @@ export default defineConfig({
     // landing; at a developer's desk it fails.
     retry: process.env.CI === undefined ? 0 : 1,
     coverage: { provider: 'v8', include: ['src/**'], reportsDirectory: 'coverage' },
-    projects: own !== undefined ? [apart(own)] : isSearch ? [usual] : [usual, costs],
+    projects: own === 'editors' ? editors : own !== undefined ? [apart(own)] : isSearch ? [usual] : [usual, costs],
   },
 })

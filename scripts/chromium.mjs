@@ -3,13 +3,14 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const names = ['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome']
-
-export const chromium =
-  process.env.CHROMIUM_PATH ??
+/** Returns the path of the first of these programs that is installed. */
+export const installed = names =>
   names
     .flatMap(name => (process.env.PATH ?? '').split(delimiter).map(folder => join(folder, name)))
     .find(path => existsSync(path))
+
+export const chromium =
+  process.env.CHROMIUM_PATH ?? installed(['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome'])
 
 /** Each window would load two pages for its address bar, which nobody sees and which cost a second of processor time. */
 const addressBar = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup']

@@ -4,8 +4,8 @@
 // the same at every depth. `--slow` runs only the files with tests that `npm test` skips.
 // `--servers` runs test/servers instead, against real servers; it skips those that are not installed, unless REQUIRE_SERVERS=1;
 // with `--write` it keeps what engines have shown for the table of docs/engines.md.
-// `--processes` runs test/processes, which starts and kills processes; `--browser` runs test/browser in Chromium, and skips it where
-// there is none, unless REQUIRE_BROWSER=1. `--editors` does the same for test/editors.
+// `--processes` runs test/processes, which starts and kills processes; `--browser` runs test/browser in Chromium and Firefox, and skips
+// a missing one, unless REQUIRE_BROWSER=1. `--editors` does the same for test/editors.
 // Other arguments go to vitest.
 
 import { spawnSync } from 'node:child_process'
@@ -16,6 +16,7 @@ import { chromium } from './chromium.mjs'
 import { writeConformance } from './conformance.mjs'
 import { countsLine, ownReportFile, readCounts, reportFile } from './counts.mjs'
 import { ensureInstall, root } from './ensure-install.mjs'
+import { firefox } from './firefox.mjs'
 
 ensureInstall()
 
@@ -43,6 +44,12 @@ if ((own === 'browser' || own === 'editors') && chromium === undefined) {
     process.exit(0)
   }
   process.exit(1)
+}
+
+if ((own === 'browser' || own === 'editors') && firefox === undefined) {
+  console.log('No Firefox was found; install one, or set FIREFOX_PATH.')
+  if (env.REQUIRE_BROWSER === '1') process.exit(1)
+  console.log('The tests in Firefox are skipped. REQUIRE_BROWSER=1 makes that a failure.')
 }
 
 // An old report must not speak for a run that wrote none.

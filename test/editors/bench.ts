@@ -6,6 +6,7 @@
 import { readdirSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import type { Page } from 'playwright'
+import { closeBrowsers } from './support/browser'
 import { openStage, type Stage } from './support/stage'
 
 /** Times are in microseconds. `tts` and `tdur` count CPU time of the thread. */
@@ -100,3 +101,4 @@ for (const driver of positionals.length > 0 ? positionals : drivers) {
     await stage.close()
   }
 }
+await closeBrowsers()

@@ -1,16 +1,12 @@
 // Each page of `npm run notes` runs, syncs and shows carets. `npm run test:editors examples -- -t quill` runs one.
 
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { editors } from '../../examples/editors/notes/server'
-import { launch } from './support/browser'
 import { eventually } from './support/checks'
 import { openExample } from './support/example'
 
-const browser = await launch()
-afterAll(() => browser.close())
-
 test.each(editors)('the example for %s syncs', { timeout: 300_000 }, async name => {
-  const { alice, bob, store, errors, close } = await openExample(browser, name)
+  const { alice, bob, store, errors, close } = await openExample(name)
   try {
     await alice.page.click('#editor')
     await alice.page.keyboard.type('milk')

@@ -1,7 +1,7 @@
 // `npm run docs:screenshots [name…]`: writes docs/editors/<name>.png from the pages of examples/editors/.
 
 import { editors } from '../../examples/editors/notes/server'
-import { launch } from './support/browser'
+import { closeBrowsers } from './support/browser'
 import { openExample } from './support/example'
 
 const item = (opens: number) => ({
@@ -22,9 +22,8 @@ const note =
   '# Weekend trip\n\nThe train leaves on Saturday at 9:15.\n\n- Book the cabin\n- Pack boots, a map and sandwiches'
 
 const names = process.argv.slice(2)
-const browser = await launch()
 for (const name of editors.filter(name => names.length === 0 || names.includes(name))) {
-  const { alice, bob, store, errors, close } = await openExample(browser, name)
+  const { alice, bob, store, errors, close } = await openExample(name)
   store.note.change(edit => edit.insert(0, note))
   store.page.change(edit => {
     for (const [text, marks] of spans.toReversed()) edit.insert(0, text, marks)
@@ -40,4 +39,4 @@ for (const name of editors.filter(name => names.length === 0 || names.includes(n
   console.log(`docs/editors/${name}.png`, ...errors)
   await close()
 }
-await browser.close()
+await closeBrowsers()

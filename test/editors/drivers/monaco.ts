@@ -56,6 +56,8 @@ export const driver: Driver = (parent, source, options) => {
       else if (kind < 11) model.setValue(`${dice.word()}\r\n${model.getValue()}`)
       else model.pushEOL(monaco.editor.EndOfLineSequence.CRLF)
     },
+    // Firefox disables its commands whenever Monaco writes to its hidden textarea.
+    ...(navigator.userAgent.includes('Firefox') && { menu: command => editor.trigger('menu', command, null) }),
     unbind: () => binding?.destroy(),
     destroy() {
       editor.dispose()

@@ -1,15 +1,13 @@
 // Opens a page of examples/editors/ for two users, on a server of its own.
 
 import { memoryStorage } from 'meldkit/storage/memory'
-import type { Browser } from 'playwright'
 import { serve } from '../../../examples/editors/notes/server'
-import { newPage } from './browser'
+import { type Seat, twoSeats } from './browser'
 
-export async function openExample(browser: Browser, name: string) {
+export async function openExample(name: string) {
   const server = await serve(0, memoryStorage())
   const errors: string[] = []
-  async function visit(query: string) {
-    const page = await newPage(browser, errors)
+  async function visit({ page }: Seat, query: string) {
     await page.goto(`${server.url}/${name}?${query}`)
     await page.locator('#status', { hasText: 'online' }).waitFor()
     const shows = (text: string) =>
@@ -20,7 +18,11 @@ export async function openExample(browser: Browser, name: string) {
       )
     return { page, shows }
   }
-  const [alice, bob] = await Promise.all([visit('name=Alice&color=teal'), visit('name=Bob&color=crimson')])
+  const seats = await twoSeats(errors)
+  const [alice, bob] = await Promise.all([
+    visit(seats[0], 'name=Alice&color=teal'),
+    visit(seats[1], 'name=Bob&color=crimson'),
+  ])
   return {
     alice,
     bob,

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { open } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { bundle } from '../../../examples/editors/notes/bundle'
-import { launch } from './browser'
+import { twoSeats } from './browser'
 import { type Field, schema } from './schema'
 import { newUser } from './user'
 
@@ -34,11 +34,10 @@ export async function openStage(driver: string) {
   })
   await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
   const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}/`
-  const browser = await launch()
   const errors: string[] = []
-  const user = (name: string) => newUser(browser, url, name, errors)
+  const seats = await twoSeats(errors)
   // A name is text, never markup.
-  const [alice, bob] = await Promise.all([user('Alice'), user('<b>Bob</b>')])
+  const [alice, bob] = await Promise.all([newUser(seats[0], url, 'Alice'), newUser(seats[1], url, '<b>Bob</b>')])
   let rooms = 0
   return {
     errors,
@@ -66,7 +65,7 @@ export async function openStage(driver: string) {
       }
     },
     async close() {
-      await browser.close()
+      await Promise.all(seats.map(({ page }) => page.close()))
       http.closeAllConnections()
       await new Promise(resolve => http.close(resolve))
     },

@@ -1,15 +1,13 @@
 // One person at one page: real keys, clipboard and input method, sent through the browser.
 
-import type { Browser } from 'playwright'
-import { newPage } from './browser'
+import type { Seat } from './browser'
 import { storedText } from './schema'
 import type { TabOptions } from './tab'
 
 export type User = Awaited<ReturnType<typeof newUser>>
 
-export async function newUser(browser: Browser, url: string, name: string, errors: string[]) {
-  const page = await newPage(browser, errors, { permissions: ['clipboard-read', 'clipboard-write'] })
-  const devtools = await page.context().newCDPSession(page)
+export async function newUser(seat: Seat, url: string, name: string) {
+  const { page } = seat
   let options: TabOptions
   await page.goto(url)
   const value = () => page.evaluate(() => tab.handle.value)
@@ -28,26 +26,19 @@ export async function newUser(browser: Browser, url: string, name: string, error
     carets: () => page.locator('.meldkit-caret').allTextContents(),
     select: (anchor: number, head = anchor) =>
       page.evaluate(range => tab.editor.select(...range), [anchor, head] as const),
-    type: (text: string) => page.keyboard.type(text),
+    /** Characters that have no key come from the input method. */
+    async type(text: string) {
+      for (const character of text) await (character <= '~' ? page.keyboard.type(character) : seat.commit(character))
+    },
     /** Presses ten keys at a time, where `type` waits for the page after each. */
     async typeFast(text: string) {
-      for (const burst of text.match(/.{1,10}/g) ?? [])
-        await Promise.all(
-          [...burst].flatMap(key => {
-            const event = { key, windowsVirtualKeyCode: key.toUpperCase().charCodeAt(0) }
-            return [
-              devtools.send('Input.dispatchKeyEvent', { ...event, type: 'keyDown', text: key }),
-              devtools.send('Input.dispatchKeyEvent', { ...event, type: 'keyUp' }),
-            ]
-          }),
-        )
+      for (const burst of text.match(/.{1,10}/g) ?? []) await seat.burst(burst)
     },
     press: (keys: string) => page.keyboard.press(keys),
     /** Shows a word that the input method has not finished. */
-    compose: (text: string) =>
-      devtools.send('Input.imeSetComposition', { text, selectionStart: text.length, selectionEnd: text.length }),
+    compose: seat.compose,
     /** Finishes a composition, or inserts text as an emoji picker does. */
-    commit: (text: string) => page.keyboard.insertText(text),
+    commit: seat.commit,
     async paste(text: string) {
       await page.evaluate(text => navigator.clipboard.writeText(text), text)
       await page.keyboard.press('ControlOrMeta+v')
@@ -57,7 +48,7 @@ export async function newUser(browser: Browser, url: string, name: string, error
       if (await page.evaluate(() => !!tab.editor.menu)) return page.evaluate(name => tab.editor.menu?.(name), command)
       // Opening a menu takes longer than the page's pending timers.
       await page.evaluate(() => new Promise(resolve => setTimeout(resolve)))
-      await devtools.send('Input.dispatchKeyEvent', { type: 'rawKeyDown', commands: [command] })
+      await seat.menu(command)
     },
     async join(room: Pick<TabOptions, 'room' | 'field'>) {
       options = { ...room, name, isOnline: true }
