@@ -37,6 +37,9 @@ async function relayTo(address) {
       const command = JSON.parse(data)
       // A window for each page would cost a second of processor time.
       if (command.method === 'browsingContext.create') command.params.type = 'tab'
+      // So would the events for each of the hundreds of modules that a test loads.
+      if (command.method === 'session.subscribe')
+        command.params.events = command.params.events.filter(name => name !== 'network')
       browser.send(JSON.stringify(command))
     })
     browser.on('close', () => playwright.close())
