@@ -20,11 +20,15 @@ const offline = {
   'extensions.systemAddon.update.enabled': false,
 }
 
-/** Spare processes and pages cost processor time, and tests reconnect often. */
+/** Spare processes, async stacks, animations and spell checks cost processor time, and tests reconnect often. */
 const lean = {
   'browser.newtab.preload': false,
   'dom.ipc.processPrelaunch.enabled': false,
   'fission.autostart': false,
+  'javascript.options.asyncstack': false,
+  'layout.spellcheckDefault': 0,
+  'ui.caretBlinkTime': 0,
+  'ui.prefersReducedMotion': 1,
   'network.websocket.delay-failed-reconnects': false,
 }
 

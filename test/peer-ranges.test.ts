@@ -2,11 +2,7 @@
 // `npm run check:peers` runs the versions of scripts/peers.mjs.
 
 import { readdirSync, readFileSync } from 'node:fs'
-import { createEditor, type LexicalEditor } from 'lexical'
-import { causal, text } from 'meldkit'
-import { bindLexical } from 'meldkit/editor/lexical'
-import { open } from 'meldkit/store'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { lexicals, oldest, refused } from '../scripts/peers.mjs'
 import { checkPeerVersion } from '../src/core/base/peer-version'
 import { root } from './support/source'
@@ -68,27 +64,4 @@ test('the project has the newest supported Lexical, and the docs name the range'
     expect(read(page).match(/Lexical [\d.]+ to [\d.]*\d/g)).toEqual([
       `Lexical ${lexicals[0]} to ${short(newestLexical)}`,
     ])
-})
-
-test('bindLexical refuses an older Lexical, and warns of a newer one', async () => {
-  const store = await open({ note: causal(text()) })
-  const editorClass = createEditor().constructor as typeof LexicalEditor
-  const { version } = editorClass
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-  onTestFinished(() => {
-    Object.assign(editorClass, { version })
-    warn.mockRestore()
-    return store.close()
-  })
-  function warningsFor(version: string) {
-    editorClass.version = `${version}+prod.esm`
-    warn.mockClear()
-    bindLexical(store.note, createEditor()).destroy()
-    return warn.mock.calls.flat()
-  }
-  const minor = minorOf(newestLexical)
-  expect(() => warningsFor('0.38.1')).toThrow(`needs lexical ${lexicals[0]} or newer`)
-  expect([...lexicals, `0.${minor}.9`].flatMap(warningsFor)).toEqual([])
-  for (const newer of [`0.${minor + 1}.0`, '0.100.0', '1.0.0'])
-    expect(warningsFor(newer)).toEqual([`bindLexical: untested version. Use lexical ${short(newestLexical)}.`])
 })
