@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { oldest, refused } from '../scripts/peers.mjs'
+import { lexicals, oldest, refused } from '../scripts/peers.mjs'
 import { checkPeerVersion } from '../src/core/base/peer-version'
 import { root } from './support/source'
 
@@ -52,4 +52,16 @@ test('versions are compared as numbers', () => {
   for (const version of ['3.5.0', '3.5.0-rc.1', '3.10.0+dev.esm', '10.0.0']) checkPeerVersion('vue', '3.5', version)
   for (const version of ['3.4.38', '2.7.16', undefined])
     expect(() => checkPeerVersion('vue', '3.5', version)).toThrow('needs vue 3.5 or newer')
+})
+
+const newestLexical = lexicals.at(-1) as string
+const minorOf = (version: string) => Number(version.split('.')[1])
+
+test('the project has the newest supported Lexical, and the docs name the range', () => {
+  expect(JSON.parse(read('package.json')).devDependencies.lexical).toBe(newestLexical)
+  expect(lexicals.map(minorOf)).toEqual(lexicals.map((_, i) => minorOf(versions.lexical as string) + i))
+  for (const page of ['docs/imports.md', 'docs/editors/lexical.md'])
+    expect(read(page).match(/Lexical [\d.]+ to [\d.]*\d/g)).toEqual([
+      `Lexical ${lexicals[0]} to ${short(newestLexical)}`,
+    ])
 })
