@@ -3,32 +3,33 @@
 import * as Y from 'yjs'
 
 const old = new Y.Doc()
-old.getText('note').insert(0, 'Pack the boots')
-old.getText('note').format(9, 5, { bold: true })
+const heading = new Y.XmlElement('heading')
+heading.insert(0, [new Y.XmlText('Trip')])
+old.getXmlFragment('default').insert(0, [heading])
+old.getText('note').applyDelta([{ insert: 'Map: ' }, { insert: { image: '/map.png' } }])
 old.getMap('settings').set('theme', 'dark')
 old.getArray('steps').push(['pack', 'leave'])
 const update = Y.encodeStateAsUpdate(old)
 
 // #region import
 import { causal, eventual, type Json, list, lwwMap, richDocument } from 'meldkit'
-import { editing } from 'meldkit/edit'
+import { importYjs } from 'meldkit/import/yjs'
 import { open } from 'meldkit/store'
 
 const store = await open({
+  page: causal(richDocument()),
   note: causal(richDocument()),
   settings: eventual(lwwMap<Json>()),
   steps: eventual(list<string>()),
 })
 
-const doc = new Y.Doc()
-Y.applyUpdate(doc, update) // the bytes that you stored
-editing(store.settings).reconcile(doc.getMap('settings').toJSON())
-editing(store.steps).reconcile(doc.getArray('steps').toJSON())
-store.note.change(note => {
-  for (const { insert, attributes } of doc.getText('note').toDelta()) note.insert(note.length, insert, attributes ?? {})
-})
+// `update` is a Y.Doc, or the bytes that you stored. Tiptap calls its fragment "default".
+const { receipts } = importYjs(store, update, { fields: { default: 'page' } })
+for (const receipt of receipts) await receipt.reached('saved')
+store.steps.value // => ['pack', 'leave']
 // #endregion
 store.settings.value // => { theme: 'dark' }
-store.steps.value // => ['pack', 'leave']
-store.note.value.spans // => [{ text: 'Pack the ', marks: {} }, { text: 'boots', marks: { bold: true } }]
+store.page.value.text // => 'Trip\n'
+store.note.value.spans[1]?.marks // => { embed: { type: 'image', attrs: { src: '/map.png' } } }
+importYjs(store, update, { fields: { default: 'page' } }).imported // => []
 await store.close()

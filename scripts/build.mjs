@@ -143,7 +143,7 @@ function writeOtherFormats() {
     // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES modules need their
     // own import of them.
     const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
-    const isTwofold = name.startsWith('editor/') || /^import .* from 'fast-check'/m.test(types)
+    const isTwofold = name.startsWith('editor/') || /^import .* from '(fast-check|prosemirror-model|yjs)'/m.test(types)
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
   }
   // Tells frameworks that hooks run in browsers; bundling drops such a line.

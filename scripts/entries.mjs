@@ -7,6 +7,10 @@ export const entries = {
   'meldkit/check': 'src/lab/check/index.ts',
   'meldkit/clocks': 'src/entries/clocks.ts',
   'meldkit/collections': 'src/entries/collections.ts',
+  'meldkit/document': 'src/document/blocks.ts',
+  'meldkit/document/html': 'src/document/html.ts',
+  'meldkit/document/markdown': 'src/document/markdown.ts',
+  'meldkit/document/prosemirror': 'src/document/prosemirror.ts',
   'meldkit/edit': 'src/edit/index.ts',
   'meldkit/editor/codemirror': 'src/edit/bindings/codemirror.ts',
   'meldkit/editor/lexical': 'src/edit/bindings/lexical.ts',
@@ -21,6 +25,7 @@ export const entries = {
   'meldkit/engine/nats': 'src/adapters/engine/nats.ts',
   'meldkit/engine/postgres': 'src/adapters/engine/postgres.ts',
   'meldkit/engine/redis': 'src/adapters/engine/redis.ts',
+  'meldkit/import/yjs': 'src/document/yjs.ts',
   'meldkit/laws': 'src/lab/laws/index.ts',
   'meldkit/planner': 'src/entries/planner.ts',
   'meldkit/quorum': 'src/entries/quorum.ts',
@@ -63,4 +68,10 @@ export const mapEntries = pairOf =>
   Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))
 
 /** The packages that these import are published as ES modules only, so older loaders and compilers cannot `require` them. */
-export const onlyEs = ['meldkit/editor/lexical', 'meldkit/editor/quill', 'meldkit/solid']
+export const onlyEs = [
+  'meldkit/document/html',
+  'meldkit/document/markdown',
+  'meldkit/editor/lexical',
+  'meldkit/editor/quill',
+  'meldkit/solid',
+]

@@ -71,7 +71,37 @@ const editsOf = view => ({
   prepend: word => view.dispatch(view.state.tr.insertText(word, 1)),
 })
 
+/** Checks that a document reads as it was set. */
+async function converts(set, get, content) {
+  const { page } = await open({ page: causal(richDocument()) })
+  set(page, content)
+  deepEqual(get(page), content)
+}
+
 const uses = {
+  'document/html': ({ getHtml, setHtml }) => converts(setHtml, getHtml, '<ul><li><p>a &amp; <em>b</em></p></li></ul>'),
+  'document/markdown': ({ getMarkdown, setMarkdown }) =>
+    converts(setMarkdown, getMarkdown, '- [x] **a** [b](/ä)\n\n| c |\n| --- |\n| ~~d~~ |\n'),
+  async 'document/prosemirror'({ getProseMirror, setProseMirror }) {
+    const { Schema } = await import('prosemirror-model')
+    const schema = new Schema({ nodes: { doc: { content: 'paragraph+' }, paragraph: { content: 'text*' }, text: {} } })
+    const json = { type: 'doc', content: [{ type: 'paragraph', content: [{ type: 'text', text: 'a' }] }] }
+    await converts(
+      page => setProseMirror(page, schema, json),
+      page => getProseMirror(page, schema),
+      json,
+    )
+  },
+  async 'import/yjs'({ importYjs }) {
+    const { Doc, XmlElement, XmlText } = await import('yjs')
+    const [doc, paragraph] = [new Doc(), new XmlElement('paragraph')]
+    paragraph.insert(0, [new XmlText('a')])
+    doc.getXmlFragment('page').insert(0, [paragraph])
+    doc.getText('note').insert(0, 'b')
+    const store = await open({ page: causal(richDocument()), note: causal(text()) })
+    importYjs(store, doc)
+    deepEqual([store.page.value.text.trim(), store.note.value], ['a', 'b'])
+  },
   async 'engine/redis'({ redisRelay }) {
     await syncs(() => ({ engine: { relay: redisRelay(`redis://${servers.redis}`) } }))
   },

@@ -2,6 +2,9 @@
 
 /** The oldest supported version of each peer, by the entry point that needs it. */
 export const oldest = {
+  'document/html': { parse5: '7.0.0' },
+  'document/markdown': { 'markdown-it': '14.0.0', parse5: '7.0.0' },
+  'document/prosemirror': { 'prosemirror-model': '1.19.0' },
   'editor/codemirror': { '@codemirror/commands': '6.2.0', '@codemirror/state': '6.5.2', '@codemirror/view': '6.0.0' },
   'editor/lexical': { lexical: '0.38.2' },
   'editor/monaco': { 'monaco-editor': '0.52.0' },
@@ -18,6 +21,7 @@ export const oldest = {
   'engine/nats': { '@nats-io/jetstream': '3.0.0', '@nats-io/transport-node': '3.0.0' },
   'engine/postgres': { pg: '8.0.3' },
   'engine/redis': { ioredis: '5.2.5' },
+  'import/yjs': { yjs: '13.6.0' },
   laws: { 'fast-check': '3.0.0' },
   react: { react: '18.0.0', '@types/react': '18.0.0' },
   solid: { 'solid-js': '1.9.0' },

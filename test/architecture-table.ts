@@ -165,6 +165,21 @@ export const folders: Readonly<Record<string, Folder>> = {
     },
     impure: true,
   },
+  document: {
+    holds: 'documents without an editor: blocks, conversions and the import from Yjs',
+    mayImport: [
+      ...toGuarantees,
+      'store',
+      'edit',
+      ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`),
+    ],
+    packages: {
+      'markdown-it': 'document',
+      parse5: 'document/html-read',
+      'prosemirror-model': 'document/prosemirror',
+      yjs: 'document',
+    },
+  },
   rooms: {
     holds: 'a server that opens a store for each document',
     mayImport: [...toGuarantees, 'store', 'adapters/transport', 'edit'],

@@ -135,6 +135,12 @@ const store = [
     },
   },
   {
+    title: 'Convert and import documents',
+    summary: 'Read and set documents as Markdown, HTML or ProseMirror JSON, edit their blocks, and import from Yjs.',
+    guide: 'docs/editors/server.md',
+    pattern: /^meldkit\/(document|import)\b/,
+  },
+  {
     title: 'Save data',
     summary: 'Keep a store in IndexedDB, LevelDB, SQLite or a storage of your own.',
     guide: 'docs/storage.md',

@@ -36,11 +36,11 @@ const usualNames: Readonly<Record<string, string>> = {
   'orderedList.order': 'start',
 }
 
-/** `names` overrides the stored names. `document` must be inert: attributes are tried out in it. */
+/** `names` overrides the stored names. `document` must be inert: attributes are tried out in it. Without one, all pass. */
 export function translator(
   schema: Schema,
   names: Readonly<Record<string, string>> | undefined,
-  document: Document,
+  document: Document | undefined,
   report: Translator['report'],
 ): Translator {
   const plain = schema.nodes.paragraph ?? Object.values(schema.nodes).find(type => type.isTextblock)
@@ -65,7 +65,7 @@ export function translator(
     try {
       const filled = part instanceof Mark ? part : part.type.createAndFill(part.attrs)
       const spec = part.type.spec.toDOM?.(filled as Node & Mark, true)
-      return !Array.isArray(spec) || !!DOMSerializer.renderSpec(document, spec)
+      return !Array.isArray(spec) || !!DOMSerializer.renderSpec(document as Document, spec)
     } catch {
       return false
     }
@@ -79,7 +79,7 @@ export function translator(
       const json = { type: type.name, attrs: Object.fromEntries(entries) }
       const result = 'isBlock' in type ? schema.nodeFromJSON(json) : schema.markFromJSON(json)
       // A node that also fails with its default attributes lacks only content.
-      return entries.length === 0 || renders(result) || !renders(type.create({})) ? result : undefined
+      return !document || !entries[0] || renders(result) || !renders(type.create({})) ? result : undefined
     } catch {
       return undefined
     }

@@ -1,0 +1,49 @@
+/**
+ * Converts Markdown to the HTML that `html-read.ts` reads.
+ */
+
+import markdownIt, { type MarkdownIt, type StateCore } from 'markdown-it'
+import { escaped } from './html-write'
+
+/** Returns a parser for CommonMark with the tables, task lists and strikethrough of GitHub. */
+export function markdownParser(): MarkdownIt {
+  // The parser drops content below `maxNesting`, so that must be deeper than what is refused later.
+  const parser = markdownIt({ html: true, maxNesting: 500 } as object)
+  // URLs are stored as they are written, and checked later.
+  Object.assign(parser, { validateLink: () => true, normalizeLink: (url: string) => url })
+  parser.core.ruler.before('inline', 'tasks', readTasks)
+  parser.core.ruler.push('images', showParagraphs)
+  const code: MarkdownIt['renderer']['rules'][string] = (tokens, i) => {
+    const { info = '', content = '' } = tokens[i] ?? {}
+    const language = info.trim().split(/\s/)[0] as string
+    return `<pre><code class="language-${escaped(language)}">${escaped(content.replace(/\n$/, ''))}</code></pre>`
+  }
+  const html: typeof code = (tokens, i) => {
+    const { content = '' } = tokens[i] ?? {}
+    // Text such as `List<string>` would vanish as an unknown element.
+    const isKnown = /^<(!--|\/?(a|b|br|code|del|em|i|img|ins|kbd|mark|s|small|span|strike|strong|sub|sup|u)[\s/>])/i
+    return isKnown.test(content) ? content : escaped(content)
+  }
+  Object.assign(parser.renderer.rules, { fence: code, code_block: code, html_inline: html, hardbreak: () => '<br>' })
+  return parser
+}
+
+function readTasks({ tokens }: StateCore): void {
+  tokens.forEach((item, i) => {
+    const text = item.type === 'list_item_open' && tokens[i + 1]?.type === 'paragraph_open' && tokens[i + 2]
+    const box = text && /^\[([ xX])\](?:[ \t\n]+|$)/.exec(text.content)
+    if (!box) return
+    item.attrSet('data-checked', `${box[1] !== ' '}`)
+    text.content = text.content.slice(box[0].length)
+  })
+}
+
+/** All text goes into paragraphs, which keep their spaces. An image that stands alone is a block. */
+function showParagraphs({ tokens }: StateCore): void {
+  tokens.forEach((token, i) => {
+    if (!token.type.startsWith('paragraph_')) return
+    const { children } = tokens[i + token.nesting] ?? {}
+    const isImage = children?.length === 1 && children[0]?.type === 'image'
+    Object.assign(token, { hidden: false, tag: isImage ? 'div' : 'p' })
+  })
+}
