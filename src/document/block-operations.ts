@@ -282,6 +282,16 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
       }
       const entries = Object.entries({ ...kept, ...attrs }).filter(([, value]) => value !== null && value !== undefined)
       Object.assign(node, { type, attrs: Object.fromEntries(entries) })
+      // Only code has several lines in one block.
+      const lines = ownLines.get(node) ?? []
+      if (type === 'codeBlock' || lines.length < 2) return
+      ownLines.set(node, lines.slice(0, 1))
+      replace(
+        parent,
+        parent.children.indexOf(node) + 1,
+        0,
+        lines.slice(1).map(line => nodeOf(node, [], [line])),
+      )
     },
     wrap(block, type) {
       const [node, parent, ...others] = ancestry(block)

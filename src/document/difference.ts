@@ -53,11 +53,11 @@ export function difference(
   }
 
   // The search of `editOf` is bounded, so it gets as few top-level blocks at a time as possible.
-  const isStart = (lines: readonly Line[], i: number): boolean =>
-    !lines[i] || (!lines[i - 1]?.isFiller && sharedDepth(lines[i - 1]?.block.parents ?? [], lines[i].block) === 0)
   const cuts = pairs
     .flatMap(([i, j]) => [[i, j] as const, [i + 1, j + 1] as const])
     .filter(([i, j]) => isStart(stored, i) && isStart(older, i) && isStart(newer, j))
+  for (const [i, j] of pairs)
+    if (isStart(stored, i + 1) && !isStart(newer, j + 1) && !newer[j + 1]?.key) revealParents(older, i, newer, j)
   ;[from, to] = [0, 0]
   for (const [i, j] of [...cuts, [older.length, newer.length] as const]) {
     const [lines, was, now] = [stored.slice(from, i), older.slice(from, i), newer.slice(to, j)]
@@ -67,6 +67,40 @@ export function difference(
     ;[from, to] = [i, j]
   }
   return { inline: inline.steps, structure: structure.steps }
+}
+
+/** Returns true at the start of a top-level block, and at the end of the document. */
+function isStart(lines: readonly Line[], i: number): boolean {
+  const [before, line] = [lines[i - 1], lines[i]]
+  return !line || (!before?.isFiller && sharedDepth(before?.block.parents ?? [], line.block) === 0)
+}
+
+/**
+ * Adds the hidden outer containers of a line to its whole top-level block, in both versions. Otherwise a new last item of a list in a
+ * callout would land after the callout.
+ */
+function revealParents(older: FormatLine[], i: number, newer: FormatLine[], j: number): void {
+  const parents = older[i]?.key?.block.parents ?? []
+  const depth = parents.findIndex(({ type }) => type === older[i]?.block.parents?.[0]?.type)
+  if (depth < 1) return
+  const blockAround = (lines: FormatLine[], at: number): FormatLine[] => {
+    let [from, to] = [at, at + 1]
+    while (!isStart(lines, from)) from--
+    while (!isStart(lines, to)) to++
+    return lines.slice(from, to)
+  }
+  for (const line of blockAround(older, i).concat(blockAround(newer, j))) {
+    const all = [...parents.slice(0, depth), ...(line.block.parents ?? [])]
+    const { opens = 0, parents: own = [] } = line.key?.block ?? {}
+    const outer = opens - own.length + depth
+    Object.assign(line, {
+      block: {
+        ...line.block,
+        parents: all,
+        ...(line.key && outer > 0 && own.length > 0 && { opens: all.length - depth + outer }),
+      },
+    })
+  }
 }
 
 /** Collects the changes of consecutive groups of lines. */

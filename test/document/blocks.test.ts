@@ -49,6 +49,12 @@ test.each<[string, string, (page: BlocksEdit) => unknown, string]>([
   ],
   ['set a cell', table, page => page.update(at(page, 'tableCell'), { text: '9' }), table.replace('1', '9')],
   ['set code', '```\na\nb\n```', page => page.update(at(page, 'codeBlock'), { text: 'a\nx\nb' }), '```\na\nx\nb\n```'],
+  [
+    'turn code into text',
+    '```\na\nb\n```',
+    page => page.update(at(page, 'codeBlock'), { type: 'paragraph' }),
+    'a\n\nb',
+  ],
   ['wrap', 'a', page => page.wrap(page.wrap(at(page, 'paragraph'), 'orderedList'), 'blockquote'), '> 1. a'],
   ['unwrap', '- a\n- b', page => page.unwrap(at(page, 'bulletList')), 'a\n\nb'],
   ['remove the first item', '- a\n- b', page => page.remove(at(page, 'paragraph')), '- b'],

@@ -6,7 +6,7 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { type DefaultTreeAdapterMap, parseFragment } from 'parse5'
 import { describe, expect, test } from 'vitest'
 import { isScriptUrl } from '../../src/edit/blocks'
-import { contentOf, formats, linesAt, pageWith, storedBlocks } from './support'
+import { contentOf, formats, knownBlocks, linesAt, pageWith, storedBlocks } from './support'
 
 const documents = storedBlocks.map(contentOf)
 
@@ -30,7 +30,7 @@ describe.each(formats)('$name', ({ name, get, set }) => {
 
   test('an edited document reads as it was set', () =>
     fc.assert(
-      fc.asyncProperty(storedBlocks, storedBlocks, storedBlocks, async (shared, older, newer) => {
+      fc.asyncProperty(knownBlocks, knownBlocks, knownBlocks, async (shared, older, newer) => {
         const page = await pageWith(contentOf([...older, ...shared]))
         const source = get(await pageWith(contentOf([...shared, ...newer])))
         set(page, source)

@@ -1,7 +1,7 @@
 // Examples of what the formats print, read and keep.
 
 import { causal, orMap, richDocument, richText, struct, text } from 'meldkit'
-import { changeBlocks } from 'meldkit/document'
+import { changeBlocks, getBlocks } from 'meldkit/document'
 import { getHtml, setHtml } from 'meldkit/document/html'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { getProseMirror, setProseMirror } from 'meldkit/document/prosemirror'
@@ -131,6 +131,22 @@ describe.each(formats)('$name', ({ get, set }) => {
     const page = await pageWith(content('the'))
     set(page, get(page).replace(/\bthe\b/g, 'my'))
     expect(linesAt(page)).toEqual(linesAt(await pageWith(content('my'))))
+  })
+
+  test.each([
+    ['- a', '- a\n- b'],
+    [grid(['a', 'b', 'c', 'd']), `${grid(['a', 'b', 'c', 'd'])}| e | f |`],
+  ])('what is appended to %j stays in its unknown container', async (older, newer) => {
+    const lines = linesAt(await pageOf(older)).map(({ text, block }, i) => {
+      const parents = [{ type: 'callout' }, ...(block.parents ?? [])]
+      return [[text], ['\n', { block: { ...block, parents, ...(i === 0 && { opens: parents.length }) } }]] as const
+    })
+    const first = { type: 'paragraph', parents: [{ type: 'callout' }] }
+    const page = await pageWith([['First'], ['\n', { block: first }], ...lines.flat()])
+    const source = await sourceOf(`First\n\n${newer}\n\nEnd`)
+    set(page, source)
+    expect(get(page)).toBe(source)
+    expect(getBlocks(page).map(block => block.type)).toEqual(['callout', 'callout', 'paragraph'])
   })
 
   test('with a version, changes that arrived since are kept', async () => {

@@ -98,17 +98,21 @@ const holding = (type: string, attrs: fc.Arbitrary<Values>, child: fc.Arbitrary<
 const none = fc.constant({})
 const paragraph = leaf('paragraph', valuesOf({ textAlign: fc.constant('right') }), fc.tuple(line))
 
-function blocks(depth: number): fc.Arbitrary<Block> {
+function blocks(depth: number, container: string): fc.Arbitrary<Block> {
   const leaves = fc.oneof(
     { arbitrary: paragraph, weight: 6 },
     leaf('heading', valuesOf({ level: fc.integer({ min: 2, max: 6 }) }), fc.tuple(line)),
-    leaf('codeBlock', valuesOf({ language: fc.constantFrom('ts', '"><b') }), some(line)),
+    leaf(
+      'codeBlock',
+      valuesOf({ language: fc.constantFrom('ts', '"><b') }),
+      some(fc.array(fc.record({ text, marks: none }), { maxLength: 2 })),
+    ),
     leaf('horizontalRule', none, fc.constant([[]])),
     leaf('widget', none, fc.constant([[]])),
     image.map(shape => ({ ...shape, lines: [[]] })),
   )
   if (depth === 0) return leaves
-  const inner = blocks(depth - 1)
+  const inner = blocks(depth - 1, container)
   const spans = valuesOf({ colspan: fc.constant(2), rowspan: fc.constant(2) })
   const row = (type: string) =>
     holding(
@@ -119,7 +123,7 @@ function blocks(depth: number): fc.Arbitrary<Block> {
   return fc.oneof(
     { arbitrary: leaves, weight: 6 },
     holding('blockquote', none, inner),
-    holding('callout', none, inner),
+    holding(container, none, inner),
     holding('bulletList', none, holding('listItem', none, inner)),
     holding('orderedList', valuesOf({ start: fc.constant(9) }), holding('listItem', none, inner)),
     holding('taskList', none, holding('taskItem', valuesOf({ checked: on }), inner)),
@@ -129,7 +133,10 @@ function blocks(depth: number): fc.Arbitrary<Block> {
 }
 
 /** Top-level blocks with hostile text, and with content that some formats cannot express. */
-export const storedBlocks = fc.array(blocks(2), { minLength: 1, maxLength: 4 })
+export const storedBlocks = fc.array(blocks(2, 'callout'), { minLength: 1, maxLength: 4 })
+
+/** The same without unknown containers. Those are kept, so they can cut a new list or quote in two. */
+export const knownBlocks = fc.array(blocks(2, 'blockquote'), { minLength: 1, maxLength: 4 })
 
 export const contentOf = (trees: readonly Block[]): Content =>
   linesOf(trees).flatMap(([spans, block]) => [
