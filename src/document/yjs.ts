@@ -44,7 +44,7 @@ export interface YjsImportOptions {
   readonly names?: Readonly<Record<string, string>> | undefined
 }
 
-/** What `importYjs` has done. */
+/** The result of `importYjs`. */
 export interface YjsImport {
   /** The names of the fields that were written. */
   readonly imported: readonly string[]

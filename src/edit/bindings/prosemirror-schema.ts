@@ -79,7 +79,7 @@ export function translator(
       const json = { type: type.name, attrs: Object.fromEntries(entries) }
       const result = 'isBlock' in type ? schema.nodeFromJSON(json) : schema.markFromJSON(json)
       // A node that also fails with its default attributes lacks only content.
-      return !document || !entries[0] || renders(result) || !renders(type.create({})) ? result : undefined
+      return document && entries[0] && !renders(result) && renders(type.create({})) ? undefined : result
     } catch {
       return undefined
     }
