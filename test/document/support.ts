@@ -108,7 +108,7 @@ function blocks(depth: number, container: string): fc.Arbitrary<Block> {
       some(fc.array(fc.record({ text, marks: none }), { maxLength: 2 })),
     ),
     leaf('horizontalRule', none, fc.constant([[]])),
-    leaf('widget', none, fc.constant([[]])),
+    leaf(container === 'callout' ? 'widget' : 'paragraph', none, fc.constant([[]])),
     image.map(shape => ({ ...shape, lines: [[]] })),
   )
   if (depth === 0) return leaves
@@ -135,7 +135,7 @@ function blocks(depth: number, container: string): fc.Arbitrary<Block> {
 /** Top-level blocks with hostile text, and with content that some formats cannot express. */
 export const storedBlocks = fc.array(blocks(2, 'callout'), { minLength: 1, maxLength: 4 })
 
-/** The same without unknown containers. Those are kept, so they can cut a new list or quote in two. */
+/** The same without unknown blocks. Those are kept, so they can cut a new list in two, or stand in for a new paragraph. */
 export const knownBlocks = fc.array(blocks(2, 'blockquote'), { minLength: 1, maxLength: 4 })
 
 export const contentOf = (trees: readonly Block[]): Content =>
