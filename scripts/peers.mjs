@@ -5,6 +5,9 @@ export const lexicals = ['0.38.2', ...Array.from({ length: 15 }, (_, i) => `0.${
 
 /** The oldest supported version of each peer, by the entry point that needs it. */
 export const oldest = {
+  'document/html': { parse5: '7.0.0' },
+  'document/markdown': { 'markdown-it': '14.0.0', parse5: '7.0.0' },
+  'document/prosemirror': { 'prosemirror-model': '1.19.0' },
   'editor/codemirror': { '@codemirror/commands': '6.2.0', '@codemirror/state': '6.5.2', '@codemirror/view': '6.0.0' },
   'editor/lexical': { lexical: lexicals[0] },
   'editor/monaco': { 'monaco-editor': '0.52.0' },
@@ -21,6 +24,7 @@ export const oldest = {
   'engine/nats': { '@nats-io/jetstream': '3.0.0', '@nats-io/transport-node': '3.0.0' },
   'engine/postgres': { pg: '8.0.3' },
   'engine/redis': { ioredis: '5.2.5' },
+  'import/yjs': { yjs: '13.6.0' },
   laws: { 'fast-check': '3.0.0' },
   react: { react: '18.0.0', '@types/react': '18.0.0' },
   solid: { 'solid-js': '1.9.0' },
