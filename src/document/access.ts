@@ -11,8 +11,8 @@ import { type Changes, newLength, oldLength, transformed } from '../edit/changes
 import { classScope, classState, editAt, fieldOf, partAt } from '../edit/field'
 import { type FieldVersion, stateOfVersion } from '../edit/field-version'
 import { hidingReturns } from '../edit/line-endings'
-import { marksOf, richModel } from '../edit/rich-model'
-import { hasMarks } from '../edit/text-model'
+import { richModel } from '../edit/rich-model'
+import { hasMarks, marksOf } from '../edit/text-model'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import type { Receipt } from '../store/receipt'
@@ -49,13 +49,20 @@ export function documentOf(
   handle: TextHandle,
   options: DocumentOptions = {},
   knows?: (mark: string) => boolean,
+  canOverlap?: (mark: string) => boolean,
 ): StoredDocument {
   const field = fieldOf(call, handle)
   const { path = [], version } = Object(options) as DocumentOptions
   invariant(isPlainObject(options) && !('save' in options) && Array.isArray(path), 'argument', () => {
     return `${call}: expected options such as { path: ['body'], version }, got ${show(options)}.`
   })
-  return documentIn(field, version === undefined ? classState(field) : stateOfVersion(field, version), path, knows)
+  return documentIn(
+    field,
+    version === undefined ? classState(field) : stateOfVersion(field, version),
+    path,
+    knows,
+    canOverlap,
+  )
 }
 
 /** Reads the document at a path, in a state of the field's class. */
@@ -64,13 +71,16 @@ export function documentIn(
   state: StructState,
   path: Path,
   knows = (_: string): boolean => true,
+  canOverlap = (_: string): boolean => false,
 ): StoredDocument {
   const { context, place } = field
   const name = pathText([place.label, ...path] as string[])
   const [type, base] = partAt(field, state, path)
   invariant(hasMarks(type), 'argument', () => `${name}: expected a richDocument, got ${type.tag}. Check the path.`)
-  const model = hidingReturns(richModel(knows)(type))
-  const lines = changedLines([], model.changes(undefined, base))[2]
+  const model = hidingReturns(richModel(knows, canOverlap)(type))
+  const repairsOf = (of: unknown): Changes => model.repairs(of, 0, Infinity)
+  const repairs = repairsOf(base)
+  const lines = changed(changed([], model.changes(undefined, base)), repairs)
 
   function writeIn(edit: object, { inline, structure }: Difference): void {
     const read = (): unknown => partAt(field, classScope(edit).read(), path)[1]
@@ -82,10 +92,18 @@ export function documentIn(
         return `${name}: cannot store this content. Use a richDocument, well-formed text and JSON values.`
       })
     }
-    const since = read() === base ? [] : model.changes(base, read())
+    if ([...inline, ...structure].every(step => 'retain' in step && !step.marks)) return
+    const isCurrent = read() === base
+    write(repairsOf(read()))
+    // The lines include the repairs of their version. If those are stored by now, the last step removes the second line feed.
+    const unrepaired = isCurrent ? [] : model.changes(base, read())
+    const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
+    write(transformed(again, unrepaired, true))
+    const since = transformed(unrepaired, again, false)
     write(transformed(inline, since, false))
     const later = transformed(since, inline, true)
     write(afterLines(withMergedBlocks(structure, later, inline, lines), later))
+    if (again.length > 0) write(repairsOf(read()))
   }
 
   return {
@@ -100,6 +118,11 @@ export function documentIn(
       )
     },
   }
+}
+
+function changed(lines: readonly Line[], changes: Changes): Line[] {
+  const [from, to, replacement] = changedLines(lines, changes)
+  return lines.slice(0, from).concat(replacement, lines.slice(to))
 }
 
 /** Transforms changes over later ones. At the same position, new lines go after the lines that users added, but before their typing. */
@@ -134,8 +157,7 @@ function withMergedBlocks(structure: Changes, later: Changes, inline: Changes, l
   }
   const theirs = new Map(blocksOf(later))
   if (theirs.size === 0) return structure
-  const [from, to, changed] = changedLines(lines, inline)
-  const edited = lines.slice(0, from).concat(changed, lines.slice(to))
+  const edited = changed(lines, inline)
   let at = 0
   return structure.flatMap(step => {
     at += oldLength(step)

@@ -39,7 +39,7 @@ function shown(call: string, handle: TextHandle, schema: Schema, options: ProseM
     return `${call}: expected a ProseMirror schema, such as Tiptap's getSchema(extensions), got ${show(schema)}.`
   })
   const format = translator(schema, options?.names, undefined, () => undefined)
-  const stored = documentOf(call, handle, options, format.knowsMark)
+  const stored = documentOf(call, handle, options, format.knowsMark, format.canOverlap)
   const top = schema.topNodeType
   const { nodes, lines } = top.inlineContent
     ? { nodes: format.inlineOf(stored.lines[0]?.spans ?? [], top), lines: stored.lines }

@@ -5,7 +5,7 @@
 import { AbstractType, XmlElement, type XmlFragment, XmlText, type Text as YText } from 'yjs'
 import { invariant } from '../core/base/error'
 import { isPlainObject, type Json } from '../core/codec/value'
-import { type Block, compact, objectUnit, type Parent, paragraph, type Shape, type Values } from '../edit/blocks'
+import { asSet, type Block, compact, objectUnit, type Parent, paragraph, type Shape, type Values } from '../edit/blocks'
 import { type Line, lineOf, type Span } from '../edit/blocks-lines'
 import { type Tree, treesOf } from '../edit/blocks-tree'
 import { withLineFeeds } from '../edit/line-endings'
@@ -70,7 +70,7 @@ export function fragmentTrees(
       const attrs = isPlainObject(given) ? attrsOf(type, given as Values) : undefined
       const keys = Object.keys(attrs ?? {}).join()
       const value = attrs ? (type === 'link' && keys === 'href' && attrs.href) || !keys || attrs : given
-      marks.set(type, marks.has(type) ? [marks.get(type) as Json, value].flat() : value)
+      marks.set(type, marks.has(type) ? asSet([marks.get(type) as Json, value].flat()) : value)
     }
     return Object.fromEntries(marks)
   }

@@ -204,7 +204,9 @@ function blocksToStore(
     isAfterFiller = false
     if (isFiller && isSame) {
       const isPadding = isCell(was.parents?.at(-1)?.type)
-      const isNeeded = isPadding ? heirs[j + 1]?.isNew : j + 1 < heirs.length && (isWritten || isTouched[j + 1])
+      const isNeeded = isPadding
+        ? heirs[j + 1]?.isNew
+        : j + 1 < heirs.length && (isWritten || isTouched[j + 1] || ids.has(newer[j + 1] as Line))
       if (!isNeeded && !(isSplit && (isPadding || valuesEqual(newer[j - 1]?.block, was)))) return undefined
       isAfterFiller = true
     } else if (!isWritten) return block

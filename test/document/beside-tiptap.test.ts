@@ -67,3 +67,22 @@ test("Tiptap and the server read each other's HTML", async () => {
   editor.commands.setContent(getHtml(page))
   expect(editor.getJSON()).toEqual(json)
 })
+
+test.each(['nothing', 'an edit', 'an edit that stores the line'])(
+  'a script reads and edits a line that came back, after %s',
+  async since => {
+    const { page, typeAfter, sync } = await serverAndEditor('one\n\n## milk\n\nend\n')
+    setMarkdown(page, 'one\n\nend\n')
+    typeAfter('mi', 'X')
+    await sync()
+    const { version } = editing(page)
+    expect(getMarkdown(page)).toBe('one\n\n## X\n\nend\n')
+    setMarkdown(page, getMarkdown(page))
+    expect(editing(page).version, 'the same content writes nothing').toBe(version)
+    if (since === 'an edit') page.change(edit => edit.insert(3, '!'))
+    else if (since !== 'nothing') typeAfter('one', '!')
+    await sync()
+    setMarkdown(page, 'one\n\n### X Y\n\nthe end\n', { version })
+    expect(getHtml(page).replace('!', '')).toBe('<p>one</p><h3>X Y</h3><p>the end</p>')
+  },
+)
