@@ -296,7 +296,7 @@ function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[
     clear() {
       context.assertOpen()
       Object.assign(stack, { undo: [], redo: [] })
-      for (const track of tracks) track.restored = noneRestored()
+      for (const track of tracks) Object.assign(track, { restored: noneRestored(), isCleared: true })
       saveUndo(recorder)
     },
   } satisfies UndoHandle)

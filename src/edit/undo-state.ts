@@ -76,6 +76,8 @@ export interface Track {
   readonly place: LocalField
   stack: UndoStack
   restored: RestoredDots
+  /** True after `clear`. Saved steps that are found later are dropped too. */
+  isCleared?: boolean
   /** Undefined while they load. */
   facets: Facets<unknown> | undefined
   /** The fast comparison of containers loads with their facets. */

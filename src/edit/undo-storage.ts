@@ -44,27 +44,35 @@ export function saveUndo(recorder: Recorder): void {
 
 function startSaving(recorder: Recorder): () => void {
   const { context, tracks } = recorder
-  const first = context.undoRecords
-  const saving: Saving = { recorder, stored: new Map(), records: first, garbage: [] }
-  const found = keysIn(first)
+  const saving: Saving = { recorder, stored: new Map(), records: undefined, garbage: [] }
+  let hasStorage = false
+  let found: ReturnType<typeof keysIn> = []
   const keysOf = (field: string): string[] => found.filter(({ name }) => name === field).map(({ key }) => key)
-  numberAfter(recorder, found.at(-1)?.number ?? 0)
-  const names = shownFields(context.plan.local).map(({ name }) => name)
-  saving.garbage.push(
-    found.filter(({ name }) => !names.includes(name) || isHidden(context, name)).map(({ key }) => key),
-  )
 
   function save(): void {
+    const records = context.currentNode().disk.undo
+    // A store that had to wait for its storage finds the saved steps once it gets it.
+    context.undoRecords ??= records
+    if (context.undoRecords && !hasStorage) {
+      hasStorage = true
+      saving.records = context.undoRecords
+      saving.stored.clear()
+      found = keysIn(saving.records)
+      numberAfter(recorder, found.at(-1)?.number ?? 0)
+      const names = shownFields(context.plan.local).map(({ name }) => name)
+      saving.garbage.push(
+        found.filter(({ name }) => !names.includes(name) || isHidden(context, name)).map(({ key }) => key),
+      )
+    }
     for (const track of tracks.values()) {
       if (!saving.stored.has(track)) {
         load(saving, track, keysOf(track.place.name))
-        if (saving.records !== first) restart(saving, track)
+        if (saving.records !== context.undoRecords) restart(saving, track)
       }
       if (isHidden(context, track.place.name))
         for (const step of [...track.stack.undo, ...track.stack.redo]) step.edits.delete(track)
     }
     soon(() => context.watchers.tell())
-    const records = context.currentNode().disk.undo
     if (records !== saving.records) {
       saving.records = records
       saving.garbage.push(keysIn(records).map(({ key }) => key))
@@ -97,7 +105,7 @@ function keysIn(records: UndoRecords | undefined): { key: string; number: number
     .sort((a, b) => a.number - b.number)
 }
 
-/** Puts the steps that were made while this code loaded after all stored ones. */
+/** Puts the steps that were made before the storage was read after all stored ones. */
 function numberAfter(recorder: Recorder, highest: number): void {
   recorder.count += highest
   for (const { undo, redo } of new Set(Array.from(recorder.tracks.values(), ({ stack }) => stack)))
@@ -133,7 +141,7 @@ function load(saving: Saving, track: Track, keys: string[]): void {
     restart(saving, track)
     return
   }
-  if (!stack.persist) return
+  if (!stack.persist || track.isCleared) return
   const isEdited = [...stack.undo, ...stack.redo].some(step => step.edits.has(track))
   const steps: Steps = { undo: [], redo: [] }
   for (const [id, { isRedo, selection, edits }] of stored.journal.steps)

@@ -4,9 +4,10 @@ import fc from 'fast-check'
 import { causal, eventual, lwwRegister, orMap, struct, text, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import type { RecordChange, Storage, StorageSession } from 'meldkit/store'
-import { expect, test } from 'vitest'
+import type { RecordChange, Storage, StorageSession, Store } from 'meldkit/store'
+import { expect, test, vi } from 'vitest'
 import { checksum, putUint32 } from '../../src/core/codec/checksum'
+import { modelEditor } from './model-editor'
 import { append, fakePage, inWorld, Shop, stackOf, storageWith, undoRecords, type World } from './undo-support'
 
 const single = { groupMs: 0 }
@@ -168,7 +169,7 @@ test(
 )
 
 test.each(['before', 'after'])(
-  'a tab that edits %s it takes a storage over has only its own steps',
+  'a store that edits %s it takes a storage over undoes its own steps, and then the saved ones',
   inWorld(async (world, when: string) => {
     const { open, pass } = world
     const storage = await typed(world)
@@ -179,10 +180,52 @@ test.each(['before', 'after'])(
     await world.wait(first.close()).then(() => pass(100))
     storage.crash()
     for (const shop of [await open({ storage }), second])
-      expect([1, 2].map(() => `${undoOf(shop, ['notes']).undo().kind} ${shop.notes.value}`)).toEqual([
+      expect([1, 2, 3, 4, 5].map(() => `${undoOf(shop, ['notes']).undo().kind} ${shop.notes.value}`)).toEqual([
         'undone abc',
-        'nothing abc',
+        'undone ab',
+        'undone a',
+        'undone ',
+        'nothing ',
       ])
+  }),
+)
+
+const users = {
+  undoOf: (shop: Store<typeof Shop>) => undoOf(shop, ['notes']),
+  editor: ({ notes }: Store<typeof Shop>) => modelEditor(notes),
+}
+
+test.each(['undoOf', 'editor'] as const)(
+  '%s: stores that open before the previous one has closed, as in StrictMode, keep the saved steps',
+  inWorld(async (world, user: keyof typeof users) => {
+    const storage = await typed(world)
+    let shop = await world.open({ storage })
+    for (let i = 0; i < 3; i++) {
+      users[user](shop)
+      void shop.close()
+      shop = await world.open({ storage })
+    }
+    const history = users[user](shop)
+    await vi.dynamicImportSettled()
+    await world.pass(100)
+    history.undo()
+    expect(shop.notes.value).toBe('ab')
+    await world.wait(shop.close())
+    const next = await world.open({ storage })
+    undoOf(next, ['notes']).undo()
+    expect(next.notes.value).toBe('a')
+  }),
+)
+
+test.each(['clear', 'persist: false'])(
+  '%s also deletes the saved steps of a storage that the store still waits for',
+  inWorld(async (world, how: string) => {
+    const storage = await typed(world)
+    const [first, second] = [await world.open({ storage }), await world.open({ storage })]
+    const history = undoOf(second, ['notes'], { persist: how === 'clear' })
+    if (how === 'clear') history.clear()
+    await world.wait(first.close()).then(() => world.pass(100))
+    expect([history.undo().kind, undoRecords(storage)]).toEqual(['nothing', []])
   }),
 )
 
