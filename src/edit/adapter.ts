@@ -2,17 +2,19 @@
  * The contract between `editable` and the binding of one editor.
  */
 
+import type { Json } from '../core/codec/value'
 import type { LocalHandle } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import type { AnyCrdt } from '../types/contract'
-import type { CaretsHandle, CaretUser, ShownCaret, TextSelection } from './carets'
+import type { CaretRenderer, CaretsHandle, CaretUser, ShownCaret, TextSelection, UserLabel } from './carets'
 import type { Changes } from './changes'
+import type { ShownText } from './shown-text'
 import type { TextModel } from './text-model'
 
 /** An eventual or causal field that is a text or a rich text, or holds one at `path`. */
 export type TextHandle = Pick<LocalHandle<AnyCrdt>, 'subscribe' | 'why'>
 
-/** The options of every editor binding. */
+/** The basic options of an editor binding. Every binding accepts the wider {@link EditorOptions}. */
 export interface BindingOptions {
   /** The path to a text inside the field, such as `['todo-1', 'title']`. Default: the field itself. */
   readonly path?: Path | undefined
@@ -28,7 +30,62 @@ export interface BindingOptions {
   readonly readOnly?: boolean | undefined
 }
 
-/** The controls that an editor binding returns. */
+/** The options of every editor binding. */
+export interface EditorOptions extends Omit<BindingOptions, 'user'> {
+  /** The name and color that other users see on this user's caret. */
+  readonly user?: UserLabel | null | undefined
+  /**
+   * Returns the element that marks another user's caret. It is positioned absolutely, relative to the caret.
+   *
+   * @example
+   * ```ts
+   * import type { EditorOptions } from 'meldkit/edit'
+   *
+   * const options: EditorOptions = {
+   *   renderCaret: ({ name }) => Object.assign(document.createElement('b'), { textContent: name }),
+   * }
+   * ```
+   *
+   * @see docs/editors.md#draw-your-own-carets
+   */
+  readonly renderCaret?: CaretRenderer | undefined
+}
+
+/** The options that can change while an editor is bound. */
+export type LiveOptions = Pick<EditorOptions, 'user' | 'readOnly'>
+
+/** The text that an editor shows, and the conversions between its offsets and the editor's positions, if those differ. */
+export type Positions<Position> = readonly [
+  text: Pick<ShownText, 'pin' | 'locate'>,
+  toOffset?: (position: Position) => number,
+  toPosition?: (offset: number) => Position,
+]
+
+/** The members that every binding has besides undo and redo. `Position` is the editor's own kind of position. */
+export interface BindingControls<Position = number> {
+  /**
+   * Changes `user` or `readOnly`, and keeps the one that you omit. The editor follows in a microtask.
+   *
+   * @example
+   * ```ts
+   * import type { EditorBinding } from 'meldkit/edit'
+   *
+   * function lock(binding: EditorBinding) {
+   *   binding.setOptions({ readOnly: true })
+   * }
+   * ```
+   *
+   * @see docs/editors.md#options
+   */
+  readonly setOptions: (options: LiveOptions) => void
+  /** Used by `anchorAt` and `rangeOfAnchor`. Returns undefined while no editor displays the text. */
+  readonly positions: () => Positions<Position> | undefined
+}
+
+/** The object that the `bind…` functions return. */
+export interface EditorBinding<Position = number> extends Binding, BindingControls<Position> {}
+
+/** The undo and lifetime controls of an editor binding. */
 export interface Binding {
   /**
    * Undoes this user's last step. Returns false if there is none.
@@ -78,6 +135,8 @@ export interface EditorUpdate {
   readonly changes: Changes
   /** The selection after the changes, or undefined if the editor should decide. */
   readonly selection: TextSelection | undefined
+  /** The `detail` that was reported with that selection. */
+  readonly detail?: Json | undefined
   /** True after an undo or redo in this editor. The editor should then scroll to the selection. */
   readonly isUndo: boolean
   /** The carets of all other users, after the changes. */
@@ -93,6 +152,8 @@ export interface EditorAdapter {
   readonly flush?: () => void
   /** Returns true while the editor is in the middle of an update of its own. Updates then wait for a microtask. */
   readonly isBusy?: () => boolean
+  /** Returns false while the application has made the editor read-only. Undo and redo then do nothing. */
+  readonly isEditable?: () => boolean
   /** Called after each update. Notify listeners that may edit the text here, not in `show`. */
   readonly afterShow?: () => void
   /** The content model. Pass `richModel(…)` for an editor with marks or blocks. Default: plain text. */
@@ -123,4 +184,11 @@ export interface Editable extends Binding {
   readonly pull: () => void
   /** Returns true if there is a step to undo, or to redo. */
   readonly can: (direction: 'undo' | 'redo') => boolean
+}
+
+/** The object that {@link editable} returns. */
+export interface EditorCore extends Editable, BindingControls {
+  /** Reports the selection. Undo returns `detail` with it, so that a binding can restore a selected image or cell. */
+  readonly select: (selection: TextSelection, hasFocus: boolean, detail?: Json) => void
+  readonly positions: () => Positions<number>
 }

@@ -19,6 +19,12 @@ export type StableSelection = { readonly text: string; readonly anchor: Cursor; 
 /** The label of a caret. `color` is a CSS color, such as `#b42318`. Default: a color chosen for each store. */
 export type CaretUser = { readonly name?: string; readonly color?: string }
 
+/** A user's name and color. Either may be missing, null or undefined. Other properties are not shared. */
+export type UserLabel = { readonly name?: string | null | undefined; readonly color?: string | null | undefined }
+
+/** Returns the DOM element that marks a caret, or nothing for the default one. */
+export type CaretRenderer = (caret: ShownCaret) => { readonly style: { position: string } } | null | undefined
+
 /** The selection and label that a store publishes for its focused editor. */
 export type Caret = StableSelection & CaretUser
 
@@ -78,4 +84,9 @@ export function caretReader(
       return []
     })
   }
+}
+
+/** Returns the name and color of a user, who may be a whole profile that is not JSON. */
+export function labelOf(user: UserLabel | null | undefined): CaretUser {
+  return JSON.parse(JSON.stringify({ name: user?.name ?? undefined, color: user?.color ?? undefined }))
 }

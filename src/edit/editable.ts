@@ -3,13 +3,17 @@
  */
 
 import { invariant, show } from '../core/base/error'
+import type { Json } from '../core/codec/value'
 import { looksSame } from '../types/looks-same'
-import type { BindingOptions, Editable, EditorAdapter, TextHandle } from './adapter'
-import { type CaretsHandle, caretReader, type StableSelection } from './carets'
+import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'
+import { type CaretsHandle, caretReader, labelOf, type StableSelection } from './carets'
 import { newLength, total } from './changes'
 import { fieldOf } from './field'
 import { shownText } from './shown-text'
-import { undoStackOf } from './undo-stack'
+import { recorderOf, undoStackOf } from './undo-stack'
+import type { Crossed } from './undo-state'
+
+type Selected = StableSelection & { readonly detail?: Json }
 
 /** A store has one caret: that of the editor which published last. */
 const caretOwners = /* @__PURE__ */ new WeakMap<CaretsHandle, EditorAdapter>()
@@ -38,8 +42,8 @@ const caretOwners = /* @__PURE__ */ new WeakMap<CaretsHandle, EditorAdapter>()
 export function editable(
   handle: TextHandle,
   adapter: EditorAdapter,
-  { path = [], carets, user, readOnly = false }: BindingOptions = {},
-): Editable {
+  { path = [], carets, ...options }: EditorOptions = {},
+): EditorCore {
   const field = fieldOf('Editor', handle)
   const { context, place } = field
   context.assertOpen()
@@ -48,26 +52,35 @@ export function editable(
   })
   const text = shownText(field, path, adapter.model)
   const readCarets = caretReader(carets, text.name, text.locate)
-  const isReadOnly = (): boolean => readOnly || context.isClosed || !!context.rights.problemOf(place.label)
-  let selection: StableSelection | undefined
-  let published: StableSelection | undefined
+  const isReadOnly = (): boolean => !!options.readOnly || context.isClosed || !!context.rights.problemOf(place.label)
+  const isWritable = (): boolean => !isDestroyed && !isReadOnly() && adapter.isEditable?.() !== false
+  const { editors } = recorderOf(context)
+  let selection: Selected | undefined
+  /** Receives the selection after the last edit, which editors report later. */
+  let after: (Selected | undefined)[] = []
+  let published: unknown
   let lastShown: unknown
   /** The number of edits in the current composition; undefined outside of one. */
   let composed: number | undefined
+  /** True from an undo or redo until the editor shows it. */
+  let isUndo = false
   let [hasFocus, isShowing, isScheduled, isDestroyed] = [false, false, false, false]
 
-  function pull(isUndo = false): void {
+  function pull(): void {
     if (isDestroyed || isShowing) return
     if (adapter.isBusy?.()) schedule()
     else if (composed === undefined) {
-      showUpdates(isUndo)
+      showUpdates()
       adapter.afterShow?.()
     }
     publish()
   }
 
-  function showUpdates(isUndo: boolean): void {
+  function showUpdates(): void {
     adapter.flush?.()
+    after[0] ??= selection
+    const wasUndo = isUndo
+    isUndo = false
     const updates = [...text.pull()]
     const changes = updates.pop() ?? []
     const now = { carets: readCarets(context.self()), isReadOnly: isReadOnly() }
@@ -75,7 +88,7 @@ export function editable(
     if (!isChanged && looksSame(now, lastShown)) return
     lastShown = now
     const end = total(changes, newLength)
-    if (isUndo && !text.locate(selection)) selection = text.pin({ anchor: end, head: end })
+    if (wasUndo && !text.locate(selection)) selection = text.pin({ anchor: end, head: end })
     isShowing = true
     try {
       for (const changes of updates) adapter.show({ ...now, changes, carets: [], selection: undefined, isUndo: false })
@@ -83,7 +96,8 @@ export function editable(
         ...now,
         changes,
         selection: isChanged ? text.locate(selection) : undefined,
-        isUndo: isUndo && isChanged,
+        detail: selection?.detail,
+        isUndo: wasUndo && isChanged,
       })
     } finally {
       isShowing = false
@@ -91,13 +105,13 @@ export function editable(
   }
 
   function publish(): void {
-    const next = hasFocus && !isDestroyed && !isReadOnly() ? selection : undefined
+    const next =
+      hasFocus && !isDestroyed && !isReadOnly() ? selection && { ...labelOf(options.user), ...selection } : undefined
     if (!carets || context.isClosed || looksSame(next, published)) return
     published = next
     if (next) caretOwners.set(carets, adapter)
     try {
-      if (caretOwners.get(carets) === adapter)
-        carets.change(caret => (next ? caret.set({ ...user, ...next }) : caret.leave()))
+      if (caretOwners.get(carets) === adapter) carets.change(caret => (next ? caret.set(next) : caret.leave()))
     } catch (error) {
       if (!/^(permission|rule)$/.test((error as { readonly code: string }).code)) throw error
     }
@@ -112,33 +126,50 @@ export function editable(
     })
   }
 
-  function cross(direction: 'undo' | 'redo'): boolean {
-    if (isDestroyed || isReadOnly() || composed !== undefined) return false
-    pull()
+  /** The handle of `undoOf` calls this too, maybe during an update of the editor. So it shows nothing itself. */
+  function cross(direction: 'undo' | 'redo'): Crossed | undefined {
     const before = text.read()
     const step = undoStackOf(field).cross(direction, selection)
     if (text.read() !== before) {
-      selection = step?.selection as StableSelection | undefined
-      pull(true)
+      selection = step?.selection as Selected | undefined
+      isUndo = true
+      after = []
     }
-    return step !== undefined
+    return step
+  }
+
+  function run(direction: 'undo' | 'redo'): boolean {
+    pull()
+    const step = isWritable() && composed === undefined && cross(direction)
+    if (step) pull()
+    return !!step
   }
 
   const watched = [text.read, isReadOnly].map(read => context.watchers.watch(read))
-  const stops = [...watched, carets].map(source => source?.subscribe(() => pull()))
+  const stops = [...watched, carets].map(source => source?.subscribe(pull))
   undoStackOf(field)
+  editors.set(text.name, cross)
   schedule()
   return {
     content: text.content,
+    positions: () => [text],
+    setOptions(next) {
+      Object.assign(options, next)
+      schedule()
+    },
     edit(changes, { isUndoable } = {}) {
       if (isDestroyed) return
       schedule()
+      editors.set(text.name, cross)
+      isUndo = false
+      after = []
       const joins = composed !== undefined && composed++ > 0
-      undoStackOf(field).record({ isUndoable, joins, selection }, () => text.write(changes, !isReadOnly()))
+      undoStackOf(field).record({ isUndoable, joins, selection, after }, () => text.write(changes, !isReadOnly()))
     },
-    select(range, isFocused) {
+    select(range, isFocused, detail) {
       if (isShowing) return
-      const next = text.pin(range) ?? selection
+      const pinned = !isUndo && text.pin(range)
+      const next = pinned ? (detail ? { ...pinned, detail } : pinned) : selection
       if (isFocused !== hasFocus || !looksSame(next, selection)) schedule()
       selection = next
       hasFocus = isFocused
@@ -151,12 +182,13 @@ export function editable(
       text.reset(length)
       schedule()
     },
-    pull: () => pull(),
-    can: direction => !isReadOnly() && undoStackOf(field).can(direction),
-    undo: () => cross('undo'),
-    redo: () => cross('redo'),
+    pull,
+    can: direction => isWritable() && undoStackOf(field).can(direction),
+    undo: () => run('undo'),
+    redo: () => run('redo'),
     destroy() {
       isDestroyed = true
+      if (editors.get(text.name) === cross) editors.delete(text.name)
       for (const stop of stops) stop?.()
       publish()
     },

@@ -5,15 +5,30 @@
  */
 
 export type { RichChange } from '../types/sequences/rich-text/rich-changes'
-export type { Binding, BindingOptions, Editable, EditorAdapter, EditorUpdate, TextHandle } from './adapter'
+export type {
+  Binding,
+  BindingControls,
+  BindingOptions,
+  Editable,
+  EditorAdapter,
+  EditorBinding,
+  EditorCore,
+  EditorOptions,
+  EditorUpdate,
+  LiveOptions,
+  TextHandle,
+} from './adapter'
+export { type Anchor, type AuthoredText, anchorAt, authorsOf, rangeOfAnchor } from './anchors'
 export {
   type Caret,
+  type CaretRenderer,
   type CaretsHandle,
   type CaretUser,
   carets,
   type ShownCaret,
   type StableSelection,
   type TextSelection,
+  type UserLabel,
 } from './carets'
 export type { Changes } from './changes'
 export type { Difference } from './differences'

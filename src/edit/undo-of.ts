@@ -11,6 +11,7 @@ import type { Receipt } from '../store/receipt'
 import { receiptFor } from '../store/receipts'
 import type { Subscribe } from '../store/watchers'
 import { facetsOf, showsSame } from '../types/facets'
+import type { StableSelection } from './carets'
 import { addTrack, nextStep, recorderOf } from './undo-stack'
 import { addSteps, type Recorder, type StepOptions, type Track, type UndoStack } from './undo-state'
 import { saveUndo } from './undo-storage'
@@ -267,7 +268,8 @@ function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[
     return value
   }
   function cross(direction: Direction): UndoResult {
-    const crossed = stack.cross(direction)
+    const selection = nextStep(context, stack[direction])?.selection as StableSelection | undefined
+    const crossed = (recorder.editors.get(selection?.text) ?? stack.cross)(direction)
     const receipts = Object.values(crossed?.operations ?? {}).map(operation => receiptFor(context, operation))
     // Skipped steps may have changed no data, and then no write follows.
     if (!crossed) saveUndo(recorder)

@@ -47,7 +47,7 @@ export function undoStackOf({ context, place }: StoreField): UndoStack {
 /** Returns the recorder of a store. The first call starts it. */
 export const recorderOf: (context: StoreContext) => Recorder = /* @__PURE__ */ memoByIdentity(
   (context: StoreContext) => {
-    const recorder: Recorder = { context, tracks: new Map(), count: 0 }
+    const recorder: Recorder = { context, tracks: new Map(), editors: new Map(), count: 0 }
     context.onChange = (of, before) => noteChange(recorder, of, shownOf(before, of))
     return recorder
   },
@@ -62,9 +62,13 @@ export function addTrack(recorder: Recorder, place: LocalField): Track {
     groupsMax: 100,
     persist: true,
     options: {},
-    record({ isUndoable, joins, selection }, change) {
+    record(options, change) {
       const outer = stack.options
-      stack.options = { isUndoable: outer.isUndoable !== false && isUndoable, joins: outer.joins || joins, selection }
+      stack.options = {
+        ...options,
+        isUndoable: outer.isUndoable !== false && options.isUndoable,
+        joins: outer.joins || options.joins,
+      }
       try {
         return change()
       } finally {
@@ -137,6 +141,7 @@ function openStep(recorder: Recorder, stack: UndoStack): void {
     lastMs !== undefined &&
     (options.joins || (now - lastMs < stack.groupMs && [...last.edits.values()].every(all => all.length < editsMax)))
   if (!joins) undo.push({ id: ++recorder.count, selection: options.selection, edits: new Map() })
+  ;(undo.at(-1) as Step).after = options.after
   undo.splice(0, undo.length - stack.groupsMax)
   stack.redo = []
   stack.lastMs = now
@@ -155,6 +160,8 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
     const { edits } = step
     const tracks = [...edits.keys()]
     const before = context.state()
+    back.selection = step.after?.[0] ?? selection
+    back.after = [step.selection]
     for (const of of classes) {
       const restored = new Map(tracks.filter(track => track.place.of === of).map(track => [track, track.restored]))
       if (restored.size === 0) continue

@@ -20,6 +20,7 @@ export interface StepOptions {
   readonly joins?: boolean | undefined
   /** A step keeps the selection of its first change. */
   readonly selection?: Json | undefined
+  readonly after?: Step['after']
 }
 
 /** A version of a class with the state of one field only. */
@@ -39,7 +40,9 @@ export interface FieldEdit {
 export interface Step {
   /** Ascends over all steps of a store. */
   id: number
-  readonly selection: Json | undefined
+  selection: Json | undefined
+  /** Holds the selection after its last change, once the editor has reported that. It is not saved. */
+  after?: readonly (Json | undefined)[] | undefined
   /** Oldest first. */
   readonly edits: Map<Track, FieldEdit[]>
 }
@@ -58,7 +61,7 @@ export interface UndoStack extends Steps {
   lastMs?: number | undefined
   /** Runs `change`, and records it with these options. */
   record<Result>(options: StepOptions, change: () => Result): Result
-  /** Undoes or redoes a step, and keeps `selection` for the way back. Returns undefined if there is nothing to do. */
+  /** Undoes or redoes a step, and returns its selection. `selection` is for the way back, if the step lacks one. Returns undefined if there is nothing to do. */
   cross(direction: Direction, selection?: Json): Crossed | undefined
   can(direction: Direction): boolean
 }
@@ -88,6 +91,8 @@ export interface Track {
 export interface Recorder {
   readonly context: StoreContext
   readonly tracks: Map<LocalField, Track>
+  /** By the name of its text, the editor that undoes a step and restores its selection. */
+  readonly editors: Map<unknown, UndoStack['cross']>
   /** The highest number of any step or stored record. */
   count: number
   /** Set during an undo or redo: commits it, and returns the step that reverts it. */

@@ -2,14 +2,15 @@
  * Binds a `textarea` or an `input` that a component renders.
  */
 
-import { useMemo } from 'react'
-import type { Binding, BindingOptions, TextHandle } from '../edit/adapter'
+import { useCallback, useInsertionEffect, useRef } from 'react'
+import type { EditorBinding, EditorOptions, TextHandle } from '../edit/adapter'
 import { bindTextarea } from '../edit/bindings/textarea'
+import type { CaretRenderer } from '../edit/carets'
 
 /**
  * Returns a ref that binds a `textarea` or an `input` to a text field.
  *
- * Typing does not re-render the component. Do not pass `value` to the element.
+ * Typing does not re-render the component. Do not pass `value` to the element. `user` and `readOnly` may change at any render.
  *
  * @example
  * ```ts
@@ -25,19 +26,30 @@ import { bindTextarea } from '../edit/bindings/textarea'
  *
  * @see docs/react.md#text-fields
  */
-export function useTextarea(
-  handle: TextHandle,
-  { carets, ...options }: BindingOptions = {},
-): (element: object | null) => void {
-  // Options are mostly written inline, so they are compared by value.
-  const json = JSON.stringify(options)
-  return useMemo(() => {
-    let binding: Binding | undefined
-    return element => {
-      binding?.destroy()
-      binding = element
-        ? bindTextarea(handle, element as HTMLTextAreaElement, { ...JSON.parse(json), carets })
+export function useTextarea(handle: TextHandle, options: EditorOptions = {}): (element: object | null) => void {
+  const latest = useRef(options)
+  const binding = useRef<EditorBinding | undefined>(undefined)
+  // Runs before React calls the ref.
+  useInsertionEffect(() => {
+    latest.current = options
+    binding.current?.setOptions({ user: options.user, readOnly: options.readOnly })
+  })
+  // A path is mostly written inline, so it is compared by value.
+  const path = JSON.stringify(options.path ?? [])
+  const { carets } = options
+  return useCallback(
+    element => {
+      const renderCaret: CaretRenderer = caret => latest.current.renderCaret?.(caret)
+      binding.current?.destroy()
+      binding.current = element
+        ? bindTextarea(handle, element as HTMLTextAreaElement, {
+            ...latest.current,
+            carets,
+            path: JSON.parse(path),
+            renderCaret,
+          })
         : undefined
-    }
-  }, [handle, carets, json])
+    },
+    [handle, carets, path],
+  )
 }

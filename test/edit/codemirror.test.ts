@@ -3,7 +3,7 @@
 
 import { history, historyField, redo, redoDepth, undo, undoDepth } from '@codemirror/commands'
 import { Compartment, EditorSelection, EditorState, type Extension, Transaction } from '@codemirror/state'
-import { EditorView } from '@codemirror/view'
+import { Decoration, EditorView, WidgetType } from '@codemirror/view'
 import fc from 'fast-check'
 import { causal, pnCounter, text } from 'meldkit'
 import { codeMirror } from 'meldkit/editor/codemirror'
@@ -210,4 +210,23 @@ test('two views that edit before they are updated end equal', async () => {
     }),
   )
   second.destroy()
+})
+
+test("undo in a widget's input belongs to that input", async () => {
+  const input = document.createElement('input')
+  class Field extends WidgetType {
+    toDOM = () => {
+      const wrapper = document.createElement('span')
+      wrapper.append(input)
+      return wrapper
+    }
+  }
+  const widgets = Decoration.set(Decoration.widget({ widget: new Field() }).range(0))
+  const { type, holds } = await editorWith('tea', EditorView.decorations.of(widgets))
+  type(3, 'pot')
+  expect(input.closest('.cm-content')).not.toBeNull()
+  expect(
+    input.dispatchEvent(new KeyboardEvent('keydown', { key: 'z', ctrlKey: true, bubbles: true, cancelable: true })),
+  ).toBe(true)
+  await holds('teapot')
 })

@@ -1,13 +1,6 @@
 // An editor that is an array of units with marks: the simplest user of `editable`.
 
-import {
-  type BindingOptions,
-  type Changes,
-  type EditorUpdate,
-  editable,
-  richModel,
-  type TextHandle,
-} from 'meldkit/edit'
+import { type Changes, type EditorOptions, type EditorUpdate, editable, richModel, type TextHandle } from 'meldkit/edit'
 
 type Unit = readonly [unit: string, marks: object]
 
@@ -31,7 +24,7 @@ export function after(units: readonly Unit[], changes: Changes): Unit[] {
 /** With `marks` it is a rich editor that knows those. */
 export function modelEditor(
   handle: TextHandle,
-  { marks, ...options }: BindingOptions & { marks?: string[] | undefined } = {},
+  { marks, ...options }: EditorOptions & { marks?: string[] | undefined } = {},
 ) {
   const updates: EditorUpdate[] = []
   const show = (update: EditorUpdate) => {

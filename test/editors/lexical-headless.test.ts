@@ -261,3 +261,53 @@ test.each(seeds)('fuzz %i: any document shows all its letters', async seed => {
     expect(a.store.page.value).toBe(value)
   }
 })
+
+test('undo in a nested editor does not reach the document', async () => {
+  const a = await user([['tea\n']])
+  await a.edit(() => $select(3).insertText('pot'))
+  const nested = lexical.createEditor({ parentEditor: a.editor })
+  const undo = vi.fn(() => true)
+  nested.registerCommand(lexical.UNDO_COMMAND, undo, lexical.COMMAND_PRIORITY_EDITOR)
+  nested.dispatchCommand(lexical.UNDO_COMMAND, undefined)
+  await tick()
+  expect([a.text(), undo.mock.calls.length]).toEqual(['teapot', 1])
+})
+
+test('the toolbar learns that a read-only editor cannot undo', async () => {
+  const a = await user([['tea\n']])
+  const can: boolean[] = []
+  a.editor.registerCommand(lexical.CAN_UNDO_COMMAND, next => can.push(next) < 0, lexical.COMMAND_PRIORITY_LOW)
+  await a.edit(() => $select(3).insertText('pot'))
+  for (const isEditable of [false, true]) {
+    a.editor.setEditable(isEditable)
+    await tick()
+  }
+  expect(can).toEqual([true, false, true])
+})
+
+const image = ['\ufffc', { embed: { type: 'image', attrs: { src: '/a.png' } } }] as const
+
+test.each<[string, Spans]>([
+  ['an image after text', [['a'], image, ['b\n']]],
+  ['an image at the start of a line', [['a\n'], image, ['b\n']]],
+  ['a rule', [['a\n'], ['\n', { block: { type: 'horizontalRule' } }], ['b\n']]],
+])('undo selects %s again, also if nothing is selected by then', async (_, spans) => {
+  const a = await user(spans)
+  const $decorator = () =>
+    $getRoot()
+      .getChildren()
+      .flatMap(node => (lexical.$isElementNode(node) ? node.getChildren() : node))
+      .find(lexical.$isDecoratorNode) as lexical.LexicalNode
+  await a.edit(() => {
+    const selection = lexical.$createNodeSelection()
+    selection.add($decorator().getKey())
+    lexical.$setSelection(selection)
+  })
+  await a.edit(() => $decorator().remove())
+  await a.edit(() => lexical.$setSelection(null))
+  a.binding.undo()
+  a.editor.read(() => {
+    expect(lexical.$isNodeSelection(lexical.$getSelection())).toBe(true)
+    expect(lexical.$getSelection()?.getNodes()).toEqual([$decorator()])
+  })
+})

@@ -112,12 +112,13 @@ export function fuzzTiptap(editor: Editor, dice: Dice): void {
 }
 
 /** What the browser drivers of both editors share. */
-export function drivenView(view: EditorView): Omit<DrivenEditor, 'fuzz' | 'destroy'> {
+export function drivenView(view: EditorView): Omit<DrivenEditor, 'fuzz' | 'destroy' | 'binding' | 'setEditable'> {
   const text = () => view.state.doc.children.map(node => node.textContent).join('\n')
   const position = (offset: number) => offset + text().slice(0, offset).split('\n').length
   const offset = (at: number) => at - 1 - view.state.doc.resolve(at).index(0)
   return {
     text,
+    position,
     content: () => view.state.doc.toJSON(),
     selection: () => ({ anchor: offset(view.state.selection.anchor), head: offset(view.state.selection.head) }),
     select(anchor, head) {

@@ -4,7 +4,9 @@
 import { StrictMode } from 'react'
 import { expect, test } from 'vitest'
 import { Note } from '../../examples/vite/note'
-import { causal, text } from '../../src/index'
+import { carets } from '../../src/edit/index'
+import { causal, text, weak } from '../../src/index'
+import { useTextarea } from '../../src/react/index'
 import { open } from '../../src/store/index'
 import { doing, show } from './support'
 
@@ -41,5 +43,28 @@ test('strict mode binds once, another field replaces the text, and unmounting un
   await unmount()
   append('!')
   expect(page.value).toEqual({ a: 'tea', b: 'jam' })
+  await page.close()
+})
+
+test('user and readOnly change without binding again', async () => {
+  const page = await open({ note: causal(text()), carets: weak(carets()) }, { replica: 'page-1' })
+  const refs = new Set<unknown>()
+  function Field({ name, readOnly }: { name: string; readOnly: boolean }) {
+    const user = { name, color: undefined, id: 1n }
+    const ref = useTextarea(page.note, { path: [], carets: page.carets, user, readOnly, renderCaret: () => null })
+    refs.add(ref)
+    return <textarea ref={ref} />
+  }
+  const { element, render, unmount } = await show(<Field name="Ann" readOnly />)
+  const field = document.body.appendChild(element).querySelector('textarea') as HTMLTextAreaElement
+  const state = () => [field.readOnly, page.carets.value.get('page-1')?.name]
+  await doing(() => field.focus())
+  expect(state()).toEqual([true, undefined])
+  for (const name of ['Ann', 'Anna']) {
+    await render(<Field name={name} readOnly={false} />)
+    expect(state()).toEqual([false, name])
+  }
+  expect(refs.size).toBe(1)
+  await unmount()
   await page.close()
 })

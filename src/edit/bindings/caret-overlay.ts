@@ -2,7 +2,7 @@
  * Draws the carets of others over an editor that would take any element inside it for content.
  */
 
-import type { ShownCaret } from '../carets'
+import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
 import { listen } from './dom-events'
 
@@ -17,7 +17,11 @@ export interface CaretOverlay {
 }
 
 /** Adds a layer after `root`. `pointAt` returns where a position of the text is shown. */
-export function caretOverlay(root: HTMLElement, pointAt: (position: number) => DomPoint | undefined): CaretOverlay {
+export function caretOverlay(
+  root: HTMLElement,
+  pointAt: (position: number) => DomPoint | undefined,
+  render: CaretRenderer | undefined,
+): CaretOverlay {
   const document = root.ownerDocument
   const layer = document.createElement('div')
   layer.style.cssText = 'position:absolute;pointer-events:none'
@@ -63,7 +67,7 @@ export function caretOverlay(root: HTMLElement, pointAt: (position: number) => D
         element.className = 'meldkit-selection'
         place(element, box, `background:${selectionColor(caret)}`)
       }
-      for (const box of rectangles(head, head).slice(-1)) place(caretElement(document, caret), box)
+      for (const box of rectangles(head, head).slice(-1)) place(caretElement(document, caret, render), box)
     }
     layer.replaceChildren(drawn)
   }

@@ -17,7 +17,7 @@ import {
   type TransactionSpec,
 } from '@codemirror/state'
 import { Decoration, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
-import type { Binding, BindingOptions, Editable, EditorUpdate, TextHandle } from '../adapter'
+import type { Binding, BindingControls, EditorCore, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied, type Changes } from '../changes'
 import { editable } from '../editable'
 import { caretDecorations } from './codemirror-carets'
@@ -51,16 +51,19 @@ const shows = /* @__PURE__ */ StateEffect.define<EditorUpdate>()
  *
  * @see docs/editors/codemirror.md
  */
-export function codeMirror(handle: TextHandle, options: BindingOptions = {}): CodeMirrorBinding {
+export function codeMirror(
+  handle: TextHandle,
+  { ...options }: EditorOptions = {},
+): CodeMirrorBinding & BindingControls {
   // CodeMirror only logs what a plugin throws, so the arguments are checked here.
   editable(handle, { show() {} }, options).destroy()
-  const cores: Editable[] = []
+  const cores: EditorCore[] = []
   const plugin = ViewPlugin.define(view => connect(view, handle, options, cores))
   const shown = StateField.define({
     create: () => ({ carets: Decoration.none, isReadOnly: !!options.readOnly }),
     update(before, tr) {
       const update = updateIn(tr)
-      if (update) return { carets: caretDecorations(update.carets), isReadOnly: update.isReadOnly }
+      if (update) return { carets: caretDecorations(update.carets, options.renderCaret), isReadOnly: update.isReadOnly }
       return tr.docChanged ? { ...before, carets: before.carets.map(tr.changes) } : before
     },
   })
@@ -70,11 +73,20 @@ export function codeMirror(handle: TextHandle, options: BindingOptions = {}): Co
       shown,
       EditorView.decorations.from(shown, ({ carets }) => carets),
       EditorState.readOnly.computeN([shown], state => (state.field(shown).isReadOnly ? [true] : [])),
+      // CodeMirror puts empty images around a widget, and a word could wrap there.
+      EditorView.baseTheme({
+        '.cm-widgetBuffer:has(+ .meldkit-caret), .meldkit-caret + .cm-widgetBuffer': { display: 'none' },
+      }),
       EditorView.updateListener.of(({ view }) => view.plugin(plugin)?.report()),
       redirectedHistory(shown, direction => !!cores[0]?.can(direction)),
     ]),
     undo: () => !!cores[0]?.undo(),
     redo: () => !!cores[0]?.redo(),
+    setOptions(next) {
+      Object.assign(options, next)
+      for (const core of cores) core.setOptions(next)
+    },
+    positions: () => cores[0]?.positions(),
   }
 }
 
@@ -86,15 +98,14 @@ interface Connection {
 }
 
 /** Connects one view, and lists its core in `cores` until it is destroyed. */
-function connect(view: EditorView, handle: TextHandle, options: BindingOptions, cores: Editable[]): Connection {
+function connect(view: EditorView, handle: TextHandle, options: EditorOptions, cores: EditorCore[]): Connection {
   const unreported: Transaction[] = []
-  const inner = editable(
+  const isEditable = (): boolean => !view.state.readOnly && view.state.facet(EditorView.editable)
+  const core = editable(
     handle,
-    { show: update => view.dispatch(transactionFor(view.state, update)), flush: report },
+    { show: update => view.dispatch(transactionFor(view.state, update)), flush: report, isEditable },
     options,
   )
-  const isWritable = (): boolean => !view.state.readOnly && view.state.facet(EditorView.editable)
-  const core = { ...inner, undo: () => isWritable() && inner.undo(), redo: () => isWritable() && inner.redo() }
   const stop = forwardEvents(view.contentDOM, core)
   let hasMoved = true
   if (view.state.doc.toString() !== applied('', core.content)) core.reset(view.state.doc.length)

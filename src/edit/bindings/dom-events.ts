@@ -56,8 +56,20 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
   }
   const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
     if (!command) return
+    const path = event.composedPath() as Element[]
+    const depth = path.indexOf(event.currentTarget as Element)
+    if (depth > 0) {
+      // A text field inside the editor has a history of its own. The editor's keymap must not see the event either.
+      if (path[0]?.matches('input,textarea,[contenteditable]'))
+        path[depth - 1]?.addEventListener(event.type, other => other === event && event.stopPropagation(), {
+          once: true,
+        })
+      return
+    }
     event.preventDefault()
     event.stopImmediatePropagation()
+    // A page has one native history. Once the focused field's steps are used up, the browser sends the command here.
+    if (event.type !== 'keydown' && !element.matches(':focus') && element.ownerDocument.querySelector(':focus')) return
     compose(false)
     core[command]()
   }

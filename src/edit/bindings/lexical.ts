@@ -26,7 +26,7 @@ import {
 } from 'lexical'
 import { invariant } from '../../core/base/error'
 import { checkPeerVersion } from '../../core/base/peer-version'
-import type { Binding, BindingOptions, EditorAdapter, EditorUpdate, TextHandle } from '../adapter'
+import type { EditorAdapter, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'
 import { richModel } from '../rich-model'
@@ -34,6 +34,9 @@ import { type CaretOverlay, caretOverlay, type DomPoint } from './caret-overlay'
 import { forwardEvents, listen } from './dom-events'
 import { lexicalDocument } from './lexical-document'
 import { isBuiltInMark } from './lexical-shapes'
+
+/** A position in a Lexical editor. The `anchor` and `focus` of a range selection are such points. */
+export type LexicalPoint = Readonly<Pick<PointType, 'key' | 'offset' | 'type'>>
 
 const bound = /* @__PURE__ */ new WeakSet<LexicalEditor>()
 const ownTag = 'meldkit'
@@ -57,7 +60,11 @@ const ownTag = 'meldkit'
  *
  * @see docs/editors/lexical.md
  */
-export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: BindingOptions = {}): Binding {
+export function bindLexical(
+  handle: TextHandle,
+  editor: LexicalEditor,
+  options: EditorOptions = {},
+): EditorBinding<LexicalPoint> {
   invariant(editor?._updating === false && !bound.has(editor), 'argument', () => {
     return 'bindLexical: expected a Lexical editor that is not bound yet. Do not call it during an update.'
   })
@@ -67,7 +74,11 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     tag = type.tag
     return richModel(name => isBuiltInMark(name) || editor._nodes.has(name))(type)
   }
-  const core = editable(handle, { show, flush, model, isBusy: () => editor._updating, afterShow: announce }, options)
+  const core = editable(
+    handle,
+    { show, flush, model, isBusy: () => editor._updating, afterShow: announce, isEditable: () => editor.isEditable() },
+    options,
+  )
   const content = lexicalDocument(tag)
   const directions = [
     ['undo', UNDO_COMMAND, CAN_UNDO_COMMAND],
@@ -83,16 +94,29 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   const read = <T>($read: () => T): T => editor.getEditorState().read($read, { editor })
   const commitPending = (): void => editor.read(() => {})
   const hasFocus = (): boolean => editor.getRootElement()?.matches(':focus') ?? false
-  const $positionOf = (point: PointType): number => content.$positionOf(point.getNode(), point.offset)
+  const $positionOf = ({ key, offset }: LexicalPoint): number =>
+    content.$positionOf(lexical.$getNodeByKeyOrThrow(key), offset)
+
+  function $pointAt(position: number): LexicalPoint {
+    const [node, offset] = content.$pointAt(position)
+    return { key: node.getKey(), offset, type: $isTextNode(node) ? 'text' : 'element' }
+  }
 
   function $selected(): TextSelection | undefined {
-    const [anchor, head] = $getSelection()?.getStartEndPoints()?.map($positionOf) ?? []
-    return anchor === undefined || head === undefined ? undefined : { anchor, head }
+    const selection = $getSelection()
+    const ends =
+      selection?.getStartEndPoints()?.map($positionOf) ??
+      selection
+        ?.getNodes()
+        .map(node => content.$positionOf(node, 0))
+        .sort((a, b) => a - b)
+    return ends?.length ? { anchor: ends[0] as number, head: ends.at(-1) as number } : undefined
   }
 
   function reportSelection(): void {
     const selection = read($selected)
-    core.select(selection ?? { anchor: 0, head: 0 }, !!selection && hasFocus())
+    const isNodes = lexical.$isNodeSelection(read($getSelection))
+    core.select(selection ?? { anchor: 0, head: 0 }, !!selection && hasFocus(), isNodes)
   }
 
   function onUpdate(update: UpdateListenerPayload): void {
@@ -110,11 +134,22 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     const old = $getNodeByKey(point.key)
     const size = $isElementNode(old) ? old.getChildrenSize() : (old?.getTextContentSize() ?? 0)
     if (point.key !== 'root' && old?.isAttached() && point.offset <= size && $positionOf(point) === position) return
-    const [node, offset] = content.$pointAt(position)
-    point.set(node.getKey(), offset, $isTextNode(node) ? 'text' : 'element')
+    const { key, offset, type } = $pointAt(position)
+    point.set(key, offset, type)
   }
 
-  function $moved(selection: BaseSelection, { anchor, head }: TextSelection): BaseSelection {
+  /** Selects the images and other decorators that start in a range, if there are any. */
+  function $nodesAt({ anchor, head }: TextSelection): BaseSelection | undefined {
+    const [node] = content.$pointAt(anchor)
+    const selection = lexical.$createNodeSelection()
+    for (const child of $isElementNode(node) ? node.getChildren() : node.getNextSiblings()) {
+      const position = lexical.$isDecoratorNode(child) ? content.$positionOf(child, 0) : -1
+      if (anchor <= position && position <= head) selection.add(child.getKey())
+    }
+    return selection.getNodes()[0] && selection
+  }
+
+  function $moved(selection: BaseSelection | undefined, { anchor, head }: TextSelection): BaseSelection {
     const range = $isRangeSelection(selection) ? selection : $createRangeSelection()
     $move(range.anchor, anchor)
     if (anchor === head) range.focus.set(range.anchor.key, range.anchor.offset, range.anchor.type)
@@ -123,7 +158,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   }
 
   /** Transforms are skipped: the author's editor ran them, and every reader would send their result again. */
-  function apply($change: () => void, selection?: TextSelection, isUndo = false): void {
+  function apply($change: () => void, { selection, isUndo, detail }: Partial<EditorUpdate> = {}): void {
     const tags = [
       ownTag,
       lexical.HISTORIC_TAG,
@@ -136,8 +171,10 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
       $setSelection(null)
       $change()
       // Selected images and cells stay selected.
-      const isKept = !before || (!isUndo && nodes?.every(node => node.isAttached()))
-      $setSelection(isKept ? (before?.clone() ?? null) : $moved(before, wanted))
+      const isKept = !isUndo && (!before || nodes?.every(node => node.isAttached()))
+      $setSelection(
+        isKept ? (before?.clone() ?? null) : (isUndo && detail && $nodesAt(wanted)) || $moved(before, wanted),
+      )
       // Otherwise Lexical announces the selection within this commit, and that runs the transforms.
       editor._lastNotifiedSelection = $getSelection()
     }
@@ -145,7 +182,7 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     editor.update($update, {
       discrete: true,
       skipTransforms: true,
-      tag: hasFocus() ? tags : [...tags, lexical.SKIP_DOM_SELECTION_TAG],
+      tag: isUndo || hasFocus() ? tags : [...tags, lexical.SKIP_DOM_SELECTION_TAG],
     })
   }
 
@@ -184,8 +221,9 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     editor.getRootElement()?.setAttribute('contenteditable', String(!isReadOnly))
   }
 
-  function show({ changes, selection, carets, isUndo, isReadOnly }: EditorUpdate): void {
-    if (changes.length > 0) apply(() => content.$show(changes), selection, isUndo)
+  function show(update: EditorUpdate): void {
+    const { changes, carets, isReadOnly } = update
+    if (changes.length > 0) apply(() => content.$show(changes), update)
     lock(isReadOnly)
     shownCarets = carets
     overlay?.draw(carets)
@@ -209,16 +247,12 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   }
 
   function attach(root: HTMLElement): () => void {
-    overlay = caretOverlay(root, position => read(() => $domPointAt(position)))
+    overlay = caretOverlay(root, position => read(() => $domPointAt(position)), options.renderCaret)
     overlay.draw(shownCarets)
     if (isLocked) root.contentEditable = 'false'
     // Lexical moves the focus while it commits, before the edit is reported.
     const reportSoon = (): void => queueMicrotask(() => stops.length > 0 && reportSelection())
-    const detach = [
-      overlay.destroy,
-      forwardEvents(root, { ...core, ...history }),
-      listen(root, { focus: reportSoon, blur: reportSoon }),
-    ]
+    const detach = [overlay.destroy, forwardEvents(root, core), listen(root, { focus: reportSoon, blur: reportSoon })]
     return () => {
       for (const stop of detach) stop()
       overlay = undefined
@@ -227,12 +261,12 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     }
   }
 
-  const history = { undo: () => editor.isEditable() && core.undo(), redo: () => editor.isEditable() && core.redo() }
   apply(() => content.$show(core.content))
   bound.add(editor)
   const stops = [
     core.destroy,
     editor.registerUpdateListener(onUpdate),
+    editor.registerEditableListener(core.pull),
     // Older versions ignore a function that the listener returns. All versions call it with null at the end.
     editor.registerRootListener(root => {
       detachRoot?.()
@@ -241,17 +275,19 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
     ...directions.flatMap(([direction, command, canCommand]) => [
       editor.registerCommand(
         command,
-        () => {
+        (_, source) => {
+          // The commands of a nested editor also reach its parents.
+          if (source !== editor) return false
           // Commands run inside an update, which may hold edits that are not reported yet.
-          queueMicrotask(history[direction])
+          queueMicrotask(core[direction])
           return true
         },
         COMMAND_PRIORITY_CRITICAL,
       ),
       editor.registerCommand(
         canCommand,
-        can => {
-          if (can === announced[direction]) return false
+        (can, source) => {
+          if (source !== editor || can === announced[direction]) return false
           // Lexical's own history is installed, and a toolbar may have received its answer.
           delete announced[direction]
           core.pull()
@@ -265,7 +301,14 @@ export function bindLexical(handle: TextHandle, editor: LexicalEditor, options: 
   ]
   core.pull()
   return {
-    ...history,
+    undo: core.undo,
+    redo: core.redo,
+    setOptions: core.setOptions,
+    positions: () => [
+      core.positions()[0],
+      point => read(() => $positionOf(point)),
+      position => read(() => $pointAt(position)),
+    ],
     destroy() {
       if (!editor._updating) commitPending()
       for (const stop of stops.splice(0)) stop()

@@ -3,7 +3,7 @@
  */
 
 import type { editor as monaco } from 'monaco-editor'
-import type { ShownCaret } from '../carets'
+import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
 import { rangeOf } from './monaco-model'
 
@@ -17,6 +17,7 @@ interface CaretWidget extends monaco.IContentWidget {
 export function caretPainter(
   editor: monaco.ICodeEditor,
   model: monaco.ITextModel,
+  render: CaretRenderer | undefined,
 ): (carets: readonly ShownCaret[]) => void {
   const selections = editor.createDecorationsCollection()
   const widgets = new Map<string, CaretWidget>()
@@ -28,7 +29,7 @@ export function caretPainter(
     const [node, style, key] = [document.createElement('div'), document.createElement('style'), keyOf(caret)]
     // A decoration has no style of its own, only a class.
     style.textContent = `.${classOf(caret)}{background:${selectionColor(caret)}}`
-    node.append(caretElement(document, caret), style)
+    node.append(caretElement(document, caret, render), style)
     const widget: CaretWidget = {
       head: caret.head,
       getId: () => key,

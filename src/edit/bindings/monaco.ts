@@ -6,7 +6,7 @@
 
 import type { editor as monaco } from 'monaco-editor'
 import { invariant } from '../../core/base/error'
-import type { Binding, BindingOptions, EditorUpdate, TextHandle } from '../adapter'
+import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied } from '../changes'
 import { editable } from '../editable'
 import { forwardEvents } from './dom-events'
@@ -33,17 +33,16 @@ const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
  *
  * @see docs/editors/monaco.md
  */
-export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, options: BindingOptions = {}): Binding {
+export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, options: EditorOptions = {}): EditorBinding {
   const model = editor?.getModel?.() as monaco.ITextModel
   invariant(!!model?.applyEdits, 'argument', () => 'bindMonaco: expected a code editor with a model.')
   invariant(!boundModels.has(model), 'argument', () => {
     return 'bindMonaco: this model is already bound. Destroy that binding, or create another model.'
   })
-  const inner = editable(handle, { show, flush: () => text.flush() }, options)
   const isShown = (): boolean => editor.getModel() === model
-  const isWritable = (): boolean => !isShown() || !editor.getRawOptions().readOnly
-  const core = { ...inner, undo: () => isWritable() && inner.undo(), redo: () => isWritable() && inner.redo() }
-  const paint = caretPainter(editor, model)
+  const isEditable = (): boolean => !isShown() || !editor.getRawOptions().readOnly
+  const core = editable(handle, { show, flush: () => text.flush(), isEditable }, options)
+  const paint = caretPainter(editor, model, options.renderCaret)
   let last: EditorUpdate | undefined
   let stopEvents: (() => void) | undefined
   let isLocked = false
@@ -124,5 +123,5 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
   ]
   boundModels.add(model)
   attach()
-  return { undo: core.undo, redo: core.redo, destroy }
+  return { undo: core.undo, redo: core.redo, setOptions: core.setOptions, positions: core.positions, destroy }
 }

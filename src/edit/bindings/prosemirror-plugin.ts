@@ -5,16 +5,16 @@
 import type { Node } from 'prosemirror-model'
 import { Plugin, type Transaction } from 'prosemirror-state'
 import { DecorationSet, type EditorView } from 'prosemirror-view'
-import type { Editable, TextHandle } from '../adapter'
+import type { BindingControls, EditorCore, TextHandle } from '../adapter'
 import { fieldOf } from '../field'
-import { type Overlay, type ProseMirrorOptions, type Session, session } from './prosemirror-session'
+import { type Overlay, type ProseMirrorEditorOptions, type Session, session } from './prosemirror-session'
 
-/** Returns a plugin, and a function that finds the core of a view, or of the newest one. `check` may reject a view. */
+/** Returns a plugin, a function that finds the core of a view or of the newest one, and the controls. `check` may reject a view. */
 export function bindingPlugin(
   handle: TextHandle,
-  options: ProseMirrorOptions,
+  { ...options }: ProseMirrorEditorOptions,
   check?: (view: EditorView) => void,
-): readonly [Plugin, (view?: EditorView) => Editable | undefined] {
+): readonly [Plugin, (view?: EditorView) => EditorCore | undefined, BindingControls] {
   fieldOf('Editor', handle)
   const causes = new WeakMap<Node, Transaction>()
   const sessions = new Map<EditorView | undefined, Session>()
@@ -55,5 +55,16 @@ export function bindingPlugin(
       }
     },
   })
-  return [plugin, view => (sessions.get(view) ?? [...sessions.values()].at(-1))?.core]
+  const sessionOf = (view?: EditorView): Session | undefined => sessions.get(view) ?? [...sessions.values()].at(-1)
+  return [
+    plugin,
+    view => sessionOf(view)?.core,
+    {
+      setOptions(next) {
+        Object.assign(options, next)
+        for (const { core } of sessions.values()) core.setOptions(next)
+      },
+      positions: () => sessionOf()?.positions(),
+    },
+  ]
 }

@@ -7,7 +7,9 @@
 import type { Node, ResolvedPos } from 'prosemirror-model'
 import { type EditorState, Selection, TextSelection, type Transaction } from 'prosemirror-state'
 import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
-import type { BindingOptions, Editable, EditorUpdate, TextHandle } from '../adapter'
+import { looksSame } from '../../types/looks-same'
+import type { BindingOptions, EditorCore, EditorOptions, EditorUpdate, Positions, TextHandle } from '../adapter'
+import type { TextSelection as StoredRange } from '../carets'
 import { editable } from '../editable'
 import { richModel } from '../rich-model'
 import { caretElement, selectionColor } from './caret-element'
@@ -15,13 +17,19 @@ import { forwardEvents } from './dom-events'
 import { mirror } from './prosemirror-mirror'
 import { translator, type UnknownContent } from './prosemirror-schema'
 
-/** The options of `proseMirror` and `tiptap`. */
+/** The basic options of `proseMirror` and `tiptap`. Both accept the wider {@link ProseMirrorEditorOptions}. */
 export interface ProseMirrorOptions extends BindingOptions {
   /** The names under which nodes, marks and attributes are stored, such as `{ quote: 'blockquote', 'heading.size': 'level' }`. */
   readonly names?: Readonly<Record<string, string>> | undefined
   /** Called once for each kind of stored content that the schema cannot display. */
   readonly onUnknown?: ((content: UnknownContent) => void) | undefined
 }
+
+/** The options of `proseMirror` and `tiptap`. */
+export interface ProseMirrorEditorOptions extends Omit<ProseMirrorOptions, 'user'>, EditorOptions {}
+
+/** The type of a selection that is not one of text, and how far its ends are from the nearest positions in lines. */
+type Detail = [type: string, anchor: number, head: number]
 
 /** The state of the plugin. Transactions of the binding carry the next one as the meta `meldkit`. */
 export interface Overlay {
@@ -31,7 +39,9 @@ export interface Overlay {
 
 /** One bound view. */
 export interface Session {
-  readonly core: Editable
+  readonly core: EditorCore
+  /** Undefined until the view shows the text. */
+  readonly positions: () => Positions<number> | undefined
   /** Reports what happened in the view. */
   readonly sync: () => void
   /** Shows carets and permission again, for a plugin state that may be new. */
@@ -45,7 +55,7 @@ export interface Session {
 export function session(
   view: EditorView,
   handle: TextHandle,
-  options: ProseMirrorOptions,
+  options: ProseMirrorEditorOptions,
   causes: WeakMap<Node, Transaction>,
 ): Session {
   const document = view.dom.ownerDocument
@@ -67,7 +77,11 @@ export function session(
   let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }
   let isStale = false
   let isSyncing = false
-  const core = editable(handle, { model: richModel(schema.knowsMark), flush, show }, options)
+  const core = editable(
+    handle,
+    { model: richModel(schema.knowsMark), flush, show, isEditable: () => view.editable },
+    options,
+  )
   const both = mirror(schema, core.content)
   const stop = forwardEvents(view.dom, core)
 
@@ -84,8 +98,29 @@ export function session(
     } finally {
       isSyncing = false
     }
-    const { anchor, head } = view.state.selection
-    core.select({ anchor: both.toStored(anchor), head: both.toStored(head) }, view.hasFocus())
+    const [range, detail] = described(view.state.selection)
+    core.select(range, view.hasFocus(), detail)
+  }
+
+  function described(selection: Selection): readonly [StoredRange, Detail | undefined] {
+    // The JSON of a cell selection has the positions of its cells.
+    const { type, anchor = selection.anchor, head = selection.head } = selection.toJSON()
+    const range = { anchor: both.toStored(anchor), head: both.toStored(head) }
+    return [
+      range,
+      type === 'text' ? undefined : [type, anchor - both.toShown(range.anchor), head - both.toShown(range.head)],
+    ]
+  }
+
+  /** Selects a node, cells, a gap or everything again, unless other users have changed that. */
+  function restore(tr: Transaction, range: StoredRange, detail: Detail): void {
+    const [anchor, head] = [both.toShown(range.anchor) + detail[1], both.toShown(range.head) + detail[2]]
+    try {
+      const next = Selection.fromJSON(tr.doc, { type: detail[0], anchor, head, pos: head })
+      if (looksSame(described(next), [range, detail])) tr.setSelection(next)
+    } catch {
+      // The selection of text stays.
+    }
   }
 
   function write(tr: Transaction): void {
@@ -110,7 +145,7 @@ export function session(
 
   function show(update: EditorUpdate): void {
     if (view.isDestroyed) return
-    const { changes, selection, isUndo } = update
+    const { changes, selection, detail, isUndo } = update
     const old = view.state.selection
     const tr = both.show(view.state, changes)
     latest = update
@@ -123,6 +158,7 @@ export function session(
       }
       const next = TextSelection.between(end('anchor'), end('head'))
       if (!next.eq(tr.selection)) tr.setSelection(next)
+      if (isUndo && detail) restore(tr, selection, detail as Detail)
     }
     dispatch(isUndo ? tr.scrollIntoView() : tr)
     if (tr.docChanged && view.state.selection.$head.parentOffset === 0) queueMicrotask(sync)
@@ -136,7 +172,11 @@ export function session(
       const [anchor, head] = [both.toShown(caret.anchor), both.toShown(caret.head)]
       const key = caret.id + caret.name + caret.color
       return [
-        Decoration.widget(head, () => caretElement(document, caret), { key, side: 1, ignoreSelection: true }),
+        Decoration.widget(head, () => caretElement(document, caret, options.renderCaret), {
+          key,
+          side: 1,
+          ignoreSelection: true,
+        }),
         Decoration.inline(Math.min(anchor, head), Math.max(anchor, head), {
           class: 'meldkit-selection',
           style: `background:${selectionColor(caret)}`,
@@ -154,7 +194,10 @@ export function session(
     replaced = state
     isStale = false
     try {
-      view.dispatch(tr.setMeta('meldkit', overlay).setMeta('addToHistory', false))
+      // Plugins recognize the changes of other users by the meta of y-prosemirror.
+      view.dispatch(
+        tr.setMeta('meldkit', overlay).setMeta('addToHistory', false).setMeta('y-sync$', { isChangeOrigin: true }),
+      )
     } finally {
       replaced = undefined
     }
@@ -164,6 +207,7 @@ export function session(
 
   return {
     core,
+    positions: () => known && [core.positions()[0], both.toStored, both.toShown],
     sync,
     refresh() {
       isStale = true

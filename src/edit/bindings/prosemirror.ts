@@ -6,12 +6,12 @@
 
 import type { Command, Plugin } from 'prosemirror-state'
 import { invariant } from '../../core/base/error'
-import type { TextHandle } from '../adapter'
+import type { BindingControls, TextHandle } from '../adapter'
 import { bindingPlugin } from './prosemirror-plugin'
-import type { ProseMirrorOptions } from './prosemirror-session'
+import type { ProseMirrorEditorOptions, ProseMirrorOptions } from './prosemirror-session'
 
 export type { UnknownContent } from './prosemirror-schema'
-export type { ProseMirrorOptions }
+export type { ProseMirrorEditorOptions, ProseMirrorOptions }
 
 /** A ProseMirror plugin with `undo` and `redo`. Call them without arguments, or use them as commands in a menu. */
 export interface ProseMirrorBinding extends Plugin {
@@ -39,8 +39,11 @@ export interface ProseMirrorBinding extends Plugin {
  *
  * @see docs/editors/prosemirror.md
  */
-export function proseMirror(handle: TextHandle, options: ProseMirrorOptions = {}): ProseMirrorBinding {
-  const [plugin, coreOf] = bindingPlugin(handle, options, ({ state }) =>
+export function proseMirror(
+  handle: TextHandle,
+  options: ProseMirrorEditorOptions = {},
+): ProseMirrorBinding & BindingControls {
+  const [plugin, coreOf, controls] = bindingPlugin(handle, options, ({ state }) =>
     invariant(!('history$' in state), 'argument', () => {
       return 'ProseMirror: remove the history() plugin. Use undo and redo of proseMirror() as commands instead.'
     }),
@@ -50,5 +53,5 @@ export function proseMirror(handle: TextHandle, options: ProseMirrorOptions = {}
     (state, dispatch, view) =>
       // A click handler passes an event.
       !!(state?.doc && !dispatch ? coreOf(view)?.can(direction) : coreOf(view)?.[direction]())
-  return Object.assign(plugin, { undo: command('undo'), redo: command('redo') })
+  return Object.assign(plugin, controls, { undo: command('undo'), redo: command('redo') })
 }

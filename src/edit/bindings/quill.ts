@@ -9,7 +9,7 @@ import type Quill from 'quill'
 import type { Delta } from 'quill'
 import { invariant } from '../../core/base/error'
 import { valuesEqual } from '../../core/codec/value'
-import type { Binding, BindingOptions, EditorUpdate, TextHandle } from '../adapter'
+import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { TextSelection } from '../carets'
 import type { Changes } from '../changes'
 import { editable } from '../editable'
@@ -40,16 +40,20 @@ const bound = /* @__PURE__ */ new WeakSet<Quill>()
  *
  * @see docs/editors/quill.md
  */
-export function bindQuill(handle: TextHandle, quill: Quill, options: BindingOptions = {}): Binding {
+export function bindQuill(handle: TextHandle, quill: Quill, options: EditorOptions = {}): EditorBinding {
   invariant(!!quill?.composition && !bound.has(quill), 'argument', () => {
     return 'bindQuill: expected a Quill 2 editor that is not bound yet.'
   })
   const { root, history } = quill
   const formats = quillFormats(quill)
   const model = richModel(name => name === 'block' || name === 'embed' || formats.isMark(name))
-  const core = editable(handle, { show, flush, model, afterShow: announce }, options)
+  const core = editable(
+    handle,
+    { show, flush, model, afterShow: announce, isEditable: () => quill.isEnabled() },
+    options,
+  )
   const content = quillDocument(quill, formats)
-  const overlay = caretOverlay(root, pointAt)
+  const overlay = caretOverlay(root, pointAt, options.renderCaret)
   let unannounced: [change: Delta, before: Delta] | undefined
   let isLocked = false
 
@@ -135,17 +139,17 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: BindingOpti
 
   function show({ changes, selection, carets, isUndo, isReadOnly }: EditorUpdate): void {
     if (changes.length > 0) apply(changes)
+    // Quill's own undo takes the focus too. Without it, Quill would go back to the browser's selection.
+    if (isUndo) root.focus({ preventScroll: true })
     if (selection) select(selection)
     if (isUndo) quill.scrollSelectionIntoView()
     lock(isReadOnly)
     overlay.draw(carets)
   }
 
-  const undo = (): boolean => quill.isEnabled() && core.undo()
-  const redo = (): boolean => quill.isEnabled() && core.redo()
   const { change, record } = history
   const stops = [
-    forwardEvents(root, { ...core, undo, redo }),
+    forwardEvents(root, core),
     listen(root, {
       focus: reportSelection,
       blur: reportSelection,
@@ -168,13 +172,15 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: BindingOpti
   registerPlaceholders(quill)
   history.clear()
   history.record = () => {}
-  history.change = direction => (direction === 'undo' ? undo() : redo())
+  history.change = direction => core[direction]()
   apply(core.content)
   quill.on('editor-change', onChange)
   core.pull()
   return {
-    undo,
-    redo,
+    undo: core.undo,
+    redo: core.redo,
+    setOptions: core.setOptions,
+    positions: core.positions,
     destroy() {
       for (const stop of stops.splice(0)) stop()
     },

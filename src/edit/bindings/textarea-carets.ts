@@ -2,7 +2,7 @@
  * A `textarea` cannot hold elements, so carets are drawn in a transparent copy that lies over it.
  */
 
-import type { ShownCaret } from '../carets'
+import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
 import { listen } from './dom-events'
 
@@ -16,7 +16,7 @@ const layoutStyles =
   /^(font-|padding-|text-(align|indent|transform|wrap)|white-space|word-|(letter-spacing|line-height|direction|unicode-bidi|tab-size|overflow-wrap)$)/
 
 /** Returns the mirror of an element. */
-export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement): CaretMirror {
+export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement, renderCaret?: CaretRenderer): CaretMirror {
   const document = element.ownerDocument
   const frame = document.createElement('div')
   const copy = frame.appendChild(document.createElement('div'))
@@ -37,7 +37,7 @@ export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement): Ca
     copy.style.cssText = `${copied.join('')}box-sizing:border-box;color:transparent;translate:${-scrollLeft}px ${-scrollTop}px;${oneLine}`
     // The margin leaves room for a name above the first line.
     frame.style.cssText = `position:absolute;left:0;top:0;margin:0;overflow:clip;overflow-clip-margin:12px;pointer-events:none;user-select:none;width:${clientWidth}px;height:${clientHeight}px`
-    copy.replaceChildren(...pieces(document, element.value, carets))
+    copy.replaceChildren(...pieces(document, element.value, carets, renderCaret))
     element.after(frame)
     const [box, origin] = [element.getBoundingClientRect(), frame.getBoundingClientRect()]
     frame.style.translate = `${box.x + clientLeft - origin.x}px ${box.y + clientTop - origin.y}px`
@@ -64,7 +64,12 @@ export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement): Ca
 }
 
 /** Cuts the text at the ends of all selections. */
-function pieces(document: Document, text: string, carets: readonly ShownCaret[]): readonly HTMLElement[] {
+function pieces(
+  document: Document,
+  text: string,
+  carets: readonly ShownCaret[],
+  render?: CaretRenderer,
+): readonly HTMLElement[] {
   const cuts = [...new Set([0, ...carets.flatMap(({ anchor, head }) => [anchor, head])])].sort((a, b) => a - b)
   return cuts.flatMap((from, i) => {
     const piece = document.createElement('span')
@@ -72,6 +77,6 @@ function pieces(document: Document, text: string, carets: readonly ShownCaret[])
     // Lines after the last caret do not move it.
     piece.textContent = text.slice(from, cuts[i + 1] ?? (text.indexOf('\n', from) + 1 || undefined))
     if (selecting) piece.style.background = selectionColor(selecting)
-    return [...carets.filter(({ head }) => head === from).map(caret => caretElement(document, caret)), piece]
+    return [...carets.filter(({ head }) => head === from).map(caret => caretElement(document, caret, render)), piece]
   })
 }

@@ -6,7 +6,7 @@
 
 import { invariant } from '../../core/base/error'
 import { isLow } from '../../types/sequences/text/unicode'
-import type { Binding, BindingOptions, EditorUpdate, TextHandle } from '../adapter'
+import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied, type Changes, newLength, oldLength } from '../changes'
 import { editable } from '../editable'
 import { forwardEvents, historyCommand, listen } from './dom-events'
@@ -31,13 +31,18 @@ import { forwardEvents, historyCommand, listen } from './dom-events'
 export function bindTextarea(
   handle: TextHandle,
   element: HTMLTextAreaElement | HTMLInputElement,
-  options: BindingOptions = {},
-): Binding {
+  options: EditorOptions = {},
+): EditorBinding {
   invariant(typeof element?.selectionStart === 'number', 'argument', () => {
     return 'bindTextarea: expected a textarea, or an input of type text.'
   })
-  const core = editable(handle, { show, flush: report }, options)
-  const overlay = options.carets && import('./textarea-carets').then(({ caretMirror }) => caretMirror(element))
+  const core = editable(
+    handle,
+    { show, flush: report, isEditable: () => !element.readOnly && !element.disabled },
+    options,
+  )
+  const overlay =
+    options.carets && import('./textarea-carets').then(({ caretMirror }) => caretMirror(element, options.renderCaret))
   // An input drops line feeds, which would shift all positions.
   const fitted = (text: string): string => (element.type === 'textarea' ? text : text.replaceAll('\n', ' '))
   let value = fitted(applied('', core.content))
@@ -97,6 +102,8 @@ export function bindTextarea(
   return {
     undo: core.undo,
     redo: core.redo,
+    setOptions: core.setOptions,
+    positions: core.positions,
     destroy() {
       for (const stop of stops) stop()
       lock(false)

@@ -5,14 +5,16 @@
  */
 
 import { type Command, type Editor, Extension } from '@tiptap/core'
-import type { Binding, TextHandle } from '../adapter'
+import { invariant } from '../../core/base/error'
+import type { EditorBinding, TextHandle } from '../adapter'
 import { bindingPlugin } from './prosemirror-plugin'
-import type { ProseMirrorOptions } from './prosemirror-session'
+import type { ProseMirrorEditorOptions } from './prosemirror-session'
 
 /**
  * Returns a Tiptap extension that keeps the editor in sync with a field. It replaces the `undo` and `redo` commands.
  *
  * @throws InvariantError `argument` if the handle is not a field. Mounting the editor throws if the field has no text at the path.
+ * Editing throws while the editor is not mounted.
  *
  * @example
  * ```ts
@@ -28,8 +30,11 @@ import type { ProseMirrorOptions } from './prosemirror-session'
  *
  * @see docs/editors/tiptap.md
  */
-export function tiptap(handle: TextHandle, options: ProseMirrorOptions = {}): Extension & Omit<Binding, 'destroy'> {
-  const [plugin, coreOf] = bindingPlugin(handle, options)
+export function tiptap(
+  handle: TextHandle,
+  options: ProseMirrorEditorOptions = {},
+): Extension & Omit<EditorBinding, 'destroy'> {
+  const [plugin, coreOf, controls] = bindingPlugin(handle, options)
   const command =
     (direction: 'undo' | 'redo') =>
     (): Command =>
@@ -48,9 +53,22 @@ export function tiptap(handle: TextHandle, options: ProseMirrorOptions = {}): Ex
     // The commands of the last extension win.
     priority: 1,
     // Tiptap 2 and the first versions of 3 have no `mount` event. They emit `create` a task later.
-    onBeforeCreate: ({ editor }) => void editor.on('mount', start).on('create', start),
+    onBeforeCreate: ({ editor }) =>
+      void editor
+        .on('mount', start)
+        .on('create', start)
+        .on('beforeTransaction', ({ transaction }) =>
+          // Without a view, Tiptap runs no plugins and has a document of its own.
+          invariant(!editor.isDestroyed || !transaction.docChanged, 'argument', () => {
+            return 'Tiptap: mount the editor before you edit. Without a DOM, see docs/editors/server.md.'
+          }),
+        ),
+    // Extensions such as UniqueID look for this name. They write once its provider has synced, which this one never reports.
+    addExtensions: () => [
+      Extension.create({ name: 'collaboration', addOptions: () => ({ provider: { on() {}, off() {} } }) }),
+    ],
     addCommands: () => ({ undo: command('undo'), redo: command('redo') }) as object,
     addProseMirrorPlugins: () => [plugin],
   })
-  return Object.assign(extension, { undo: () => !!coreOf()?.undo(), redo: () => !!coreOf()?.redo() })
+  return Object.assign(extension, controls, { undo: () => !!coreOf()?.undo(), redo: () => !!coreOf()?.redo() })
 }

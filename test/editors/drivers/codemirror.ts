@@ -3,6 +3,7 @@ import { Compartment, EditorSelection, EditorState } from '@codemirror/state'
 import { EditorView, keymap } from '@codemirror/view'
 import { codeMirror } from 'meldkit/editor/codemirror'
 import type { Driver } from '../support/driver'
+import '../support/page-api'
 
 const edits = [
   commands.insertNewlineAndIndent,
@@ -22,15 +23,18 @@ const edits = [
 ]
 
 export const driver: Driver = (parent, source, options) => {
-  const binding = new Compartment()
+  const [slot, editable] = [new Compartment(), new Compartment()]
+  const binding = typeof source === 'string' ? undefined : codeMirror(source, options)
   const view = new EditorView({
     parent,
     doc: typeof source === 'string' ? source : 'to be replaced',
     extensions: [
       commands.history(),
+      EditorView.lineWrapping,
       keymap.of([...commands.defaultKeymap, ...commands.historyKeymap]),
       EditorState.allowMultipleSelections.of(true),
-      binding.of(typeof source === 'string' ? [] : codeMirror(source, options)),
+      slot.of(binding ?? []),
+      editable.of([]),
     ],
   })
   const insert = (text: string) => view.dispatch(view.state.replaceSelection(text))
@@ -42,6 +46,8 @@ export const driver: Driver = (parent, source, options) => {
       view.dispatch({ selection: { anchor, head }, scrollIntoView: true })
     },
     insert,
+    binding,
+    setEditable: isEditable => view.dispatch({ effects: editable.reconfigure(EditorState.readOnly.of(!isEditable)) }),
     fuzz(dice) {
       const { length } = view.state.doc
       const ranges = Array.from({ length: 1 + dice.below(2) }, () => {
@@ -53,7 +59,7 @@ export const driver: Driver = (parent, source, options) => {
       if (dice.below(2) === 0) insert(dice.word())
       else dice.pick(edits)(view)
     },
-    unbind: () => view.dispatch({ effects: binding.reconfigure([]) }),
+    unbind: () => view.dispatch({ effects: slot.reconfigure([]) }),
     destroy: () => view.destroy(),
   }
 }

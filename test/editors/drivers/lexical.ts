@@ -2,6 +2,7 @@ import { registerPlainText } from '@lexical/plain-text'
 import { $createParagraphNode, $createTextNode, $getRoot, $getSelection, type LexicalEditor } from 'lexical'
 import { bindLexical } from 'meldkit/editor/lexical'
 import type { Driver } from '../support/driver'
+import '../support/page-api'
 import { $points, $randomCommand, $select, bareEditor, contentOf, richEditor } from '../support/lexical-editor'
 
 declare global {
@@ -32,6 +33,12 @@ export const driver: Driver = (parent, source, options) => {
           .map(node => node.getTextContent())
           .join('\n'),
       ),
+    binding,
+    position(at) {
+      const [key, offset, type] = editor.read($points)[at] ?? []
+      return { key, offset, type }
+    },
+    setEditable: isEditable => editor.setEditable(isEditable),
     content: () => contentOf(editor),
     select(anchor, head) {
       root.focus()

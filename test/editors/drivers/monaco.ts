@@ -3,6 +3,7 @@ import * as monaco from 'monaco-editor/editor'
 import 'monaco-editor/features/find/register'
 import 'monaco-editor/features/linesOperations/register'
 import type { Driver } from '../support/driver'
+import '../support/page-api'
 
 declare global {
   /** The newest editor, for the tests of Monaco alone. */
@@ -44,6 +45,8 @@ export const driver: Driver = (parent, source, options) => {
       editor.render()
     },
     insert,
+    binding,
+    setEditable: isEditable => editor.updateOptions({ readOnly: !isEditable }),
     fuzz(dice) {
       const [kind, command] = [dice.below(12), dice.pick(commands)]
       // With several selections, Monaco's own `joinLines` can make overlapping edits, and throws.

@@ -6,6 +6,7 @@ import { EditorState } from 'prosemirror-state'
 import { EditorView } from 'prosemirror-view'
 import { drivenView, fuzzProseMirror, listSchema, paragraphs } from '../../prosemirror/editors'
 import type { Driver } from '../support/driver'
+import '../support/page-api'
 
 export const driver: Driver = (parent, source, options) => {
   const doc = listSchema.nodeFromJSON(paragraphs(typeof source === 'string' ? source : 'to be replaced'))
@@ -15,6 +16,8 @@ export const driver: Driver = (parent, source, options) => {
   const view = new EditorView(parent, { state: EditorState.create({ doc, plugins: [...plugins, ...bindings] }) })
   return {
     ...drivenView(view),
+    binding: bindings[0],
+    setEditable: isEditable => view.setProps({ editable: () => isEditable }),
     fuzz(dice) {
       view.focus()
       fuzzProseMirror(view, dice, history)

@@ -3,6 +3,7 @@ import Quill from 'quill'
 import 'quill/dist/quill.core.css'
 import type Table from 'quill/modules/table'
 import type { Dice, Driver } from '../support/driver'
+import '../support/page-api'
 
 declare global {
   /** The editor that was mounted last. */
@@ -89,13 +90,24 @@ export const driver: Driver = (parent, source, options) => {
       if (quill.root.querySelector('td:empty')) throw new Error('A cell has no room for a caret.')
       return quill.composition.isComposing ? [{ insert: `${quill.root.textContent}\n` }] : quill.getContents().ops
     },
-    select: (anchor, head) => quill.setSelection(Math.min(anchor, head), Math.abs(head - anchor)),
+    select(anchor, head) {
+      quill.setSelection(Math.min(anchor, head), Math.abs(head - anchor))
+      const { startContainer, startOffset, endContainer, endOffset } = getSelection()!.getRangeAt(0)
+      if (head >= anchor) return
+      // Quill reports no change of the direction alone.
+      quill.setSelection(anchor)
+      getSelection()?.setBaseAndExtent(endContainer, endOffset, startContainer, startOffset)
+    },
     selection() {
       const { index, length } = quill.getSelection(true)
-      return { anchor: index, head: index + length }
+      return getSelection()?.direction === 'backward'
+        ? { anchor: index + length, head: index }
+        : { anchor: index, head: index + length }
     },
     insert: text => void quill.insertText(quill.getSelection(true).index, text),
     fuzz: dice => command(quill, dice),
+    binding,
+    setEditable: isEditable => quill.enable(isEditable),
     unbind,
     destroy: unbind,
   }

@@ -1,5 +1,6 @@
 import { bindTextarea } from 'meldkit/editor/textarea'
 import type { Driver } from '../support/driver'
+import '../support/page-api'
 
 export const driver: Driver = (parent, source, options) => {
   const element = parent.appendChild(document.createElement('textarea'))
@@ -19,6 +20,10 @@ export const driver: Driver = (parent, source, options) => {
     },
     select,
     insert,
+    binding,
+    setEditable(isEditable) {
+      element.readOnly = !isEditable
+    },
     fuzz(dice) {
       const at = dice.below(element.value.length + 1)
       select(at, at + dice.below(3))

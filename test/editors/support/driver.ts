@@ -1,6 +1,7 @@
 // What an editor adds to the shared tests: drivers/<name>.ts exports `driver`, which runs in the page. It may import style sheets.
 
-import type { BindingOptions, TextHandle, TextSelection } from 'meldkit/edit'
+import type { EditorBinding, EditorOptions, TextHandle, TextSelection } from 'meldkit/edit'
+import type { LexicalPoint } from 'meldkit/editor/lexical'
 
 /** Seeded choices. */
 export interface Dice {
@@ -24,6 +25,12 @@ export interface DrivenEditor {
   insert(text: string): void
   /** Runs one random command of the editor. */
   fuzz(dice: Dice): void
+  /** Undefined for an unbound editor. */
+  readonly binding: Omit<EditorBinding | EditorBinding<LexicalPoint>, 'destroy'> | undefined
+  /** Returns the editor's own position for an offset. The offset itself if left out. */
+  position?(offset: number): unknown
+  /** Uses the editor's own setting, as an application would. */
+  setEditable(isEditable: boolean): void
   /** Only for an editor that the browser's Edit menu cannot reach: runs the command of its own menu. */
   menu?(command: 'undo' | 'redo'): void
   /** Ends the binding, and leaves the editor on the page if the editor allows that. */
@@ -33,4 +40,4 @@ export interface DrivenEditor {
 }
 
 /** Creates an editor in `parent`. For benchmarks, `source` is a string: the editor holds that text and is not bound. */
-export type Driver = (parent: HTMLElement, source: TextHandle | string, options: BindingOptions) => DrivenEditor
+export type Driver = (parent: HTMLElement, source: TextHandle | string, options: EditorOptions) => DrivenEditor

@@ -3,6 +3,7 @@
 import { expect } from 'vitest'
 import { byDepth } from '../../support/depth'
 import { eventually, given, settled } from './checks'
+import { controlScenarios } from './control-scenarios'
 import { seededDice } from './dice'
 import type { Room } from './stage'
 import type { User } from './user'
@@ -35,6 +36,8 @@ const undoing =
   }
 
 export const scenarios: Record<string, Scenario> = {
+  ...controlScenarios,
+
   async 'both type many characters at once'(room) {
     const { alice, bob } = room
     const bursts = byDepth(6, 25, 25)
