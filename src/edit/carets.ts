@@ -85,8 +85,3 @@ export function caretReader(
     })
   }
 }
-
-/** Returns the name and color of a user, who may be a whole profile that is not JSON. */
-export function labelOf(user: UserLabel | null | undefined): CaretUser {
-  return JSON.parse(JSON.stringify({ name: user?.name ?? undefined, color: user?.color ?? undefined }))
-}

@@ -6,7 +6,7 @@ import { invariant, show } from '../core/base/error'
 import type { Json } from '../core/codec/value'
 import { looksSame } from '../types/looks-same'
 import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'
-import { type CaretsHandle, caretReader, labelOf, type StableSelection } from './carets'
+import { caretReader, type StableSelection } from './carets'
 import { newLength, total } from './changes'
 import { fieldOf } from './field'
 import { shownText } from './shown-text'
@@ -14,9 +14,6 @@ import { recorderOf, undoStackOf } from './undo-stack'
 import type { Crossed } from './undo-state'
 
 type Selected = StableSelection & { readonly detail?: Json }
-
-/** A store has one caret: that of the editor which published last. */
-const caretOwners = /* @__PURE__ */ new WeakMap<CaretsHandle, EditorAdapter>()
 
 /**
  * Connects any editor to a text field. Use it to write your own binding.
@@ -52,8 +49,9 @@ export function editable(
   })
   const text = shownText(field, path, adapter.model)
   const readCarets = caretReader(carets, text.name, text.locate)
-  const isReadOnly = (): boolean => !!options.readOnly || context.isClosed || !!context.rights.problemOf(place.label)
-  const isWritable = (): boolean => !isDestroyed && !isReadOnly() && adapter.isEditable?.() !== false
+  const isReadOnly = (): boolean =>
+    isDestroyed || !!options.readOnly || context.isClosed || !!context.rights.problemOf(place.label)
+  const isWritable = (): boolean => !isReadOnly() && adapter.isEditable?.() !== false
   const { editors } = recorderOf(context)
   let selection: Selected | undefined
   /** Receives the selection after the last edit, which editors report later. */
@@ -64,7 +62,10 @@ export function editable(
   let composed: number | undefined
   /** True from an undo or redo until the editor shows it. */
   let isUndo = false
-  let [hasFocus, isShowing, isScheduled, isDestroyed] = [false, false, false, false]
+  let hasFocus = false
+  let isShowing = false
+  let isScheduled = false
+  let isDestroyed = false
 
   function pull(): void {
     if (isDestroyed || isShowing) return
@@ -79,12 +80,12 @@ export function editable(
   function showUpdates(): void {
     adapter.flush?.()
     after[0] ??= selection
-    const wasUndo = isUndo
-    isUndo = false
     const updates = [...text.pull()]
     const changes = updates.pop() ?? []
     const now = { carets: readCarets(context.self()), isReadOnly: isReadOnly() }
     const isChanged = changes.length > 0
+    const wasUndo = isUndo && isChanged
+    isUndo = false
     if (!isChanged && looksSame(now, lastShown)) return
     lastShown = now
     const end = total(changes, newLength)
@@ -97,7 +98,7 @@ export function editable(
         changes,
         selection: isChanged ? text.locate(selection) : undefined,
         detail: selection?.detail,
-        isUndo: wasUndo && isChanged,
+        isUndo: wasUndo,
       })
     } finally {
       isShowing = false
@@ -105,13 +106,15 @@ export function editable(
   }
 
   function publish(): void {
-    const next =
-      hasFocus && !isDestroyed && !isReadOnly() ? selection && { ...labelOf(options.user), ...selection } : undefined
+    // The user may be a whole profile, with values that are private or not JSON.
+    const label = JSON.parse(JSON.stringify(options.user ?? {}, ['name', 'color']))
+    const next = hasFocus && !isReadOnly() ? selection && { ...label, ...selection } : undefined
     if (!carets || context.isClosed || looksSame(next, published)) return
     published = next
-    if (next) caretOwners.set(carets, adapter)
+    // A store has one caret: that of the editor which published last.
+    if (next) editors.set(carets, cross)
     try {
-      if (caretOwners.get(carets) === adapter) carets.change(caret => (next ? caret.set(next) : caret.leave()))
+      if (editors.get(carets) === cross) carets.change(caret => (next ? caret.set(next) : caret.leave()))
     } catch (error) {
       if (!/^(permission|rule)$/.test((error as { readonly code: string }).code)) throw error
     }
@@ -133,20 +136,20 @@ export function editable(
     if (text.read() !== before) {
       selection = step?.selection as Selected | undefined
       isUndo = true
-      after = []
     }
     return step
   }
 
   function run(direction: 'undo' | 'redo'): boolean {
     pull()
-    const step = isWritable() && composed === undefined && cross(direction)
-    if (step) pull()
-    return !!step
+    const isDone = isWritable() && composed === undefined && !!cross(direction)
+    pull()
+    return isDone
   }
 
-  const watched = [text.read, isReadOnly].map(read => context.watchers.watch(read))
-  const stops = [...watched, carets].map(source => source?.subscribe(pull))
+  const stops = [context.watchers.watch(text.read), context.watchers.watch(isReadOnly), carets].map(source =>
+    source?.subscribe(pull),
+  )
   undoStackOf(field)
   editors.set(text.name, cross)
   schedule()
@@ -157,14 +160,14 @@ export function editable(
       Object.assign(options, next)
       schedule()
     },
-    edit(changes, { isUndoable } = {}) {
+    edit(changes, stepOptions) {
       if (isDestroyed) return
       schedule()
       editors.set(text.name, cross)
       isUndo = false
       after = []
       const joins = composed !== undefined && composed++ > 0
-      undoStackOf(field).record({ isUndoable, joins, selection, after }, () => text.write(changes, !isReadOnly()))
+      undoStackOf(field).record({ ...stepOptions, joins, selection, after }, () => text.write(changes, !isReadOnly()))
     },
     select(range, isFocused, detail) {
       if (isShowing) return
@@ -188,7 +191,7 @@ export function editable(
     redo: () => run('redo'),
     destroy() {
       isDestroyed = true
-      if (editors.get(text.name) === cross) editors.delete(text.name)
+      editors.delete(text.name)
       for (const stop of stops) stop?.()
       publish()
     },

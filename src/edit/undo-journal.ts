@@ -12,6 +12,7 @@ import type { Json } from '../core/codec/value'
 import { champDelete, champSet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { editionOf } from '../node/old-storage/edition'
+import { emptyLedger } from '../node/outbox/ledger'
 import { noLimits } from '../node/replicated/load'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag } from '../node/wire/blobs'
 import { decode, encodeQuickly } from '../replica/encode'
@@ -150,7 +151,7 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
   // After a rejected change or a new edition, the replica does not continue the one before.
   const follows =
     tip !== undefined &&
-    tip.ledger === snapshot.ledger &&
+    (tip.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
     contextLeq(tip.seen, seen) &&
     editionOf(tip.seen) === editionOf(seen)
   to.head.uint(Number(follows))

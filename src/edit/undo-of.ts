@@ -268,6 +268,7 @@ function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[
     return value
   }
   function cross(direction: Direction): UndoResult {
+    context.assertOpen()
     const selection = nextStep(context, stack[direction])?.selection as StableSelection | undefined
     const crossed = (recorder.editors.get(selection?.text) ?? stack.cross)(direction)
     const receipts = Object.values(crossed?.operations ?? {}).map(operation => receiptFor(context, operation))

@@ -7,9 +7,7 @@ import { contextsDisjoint, emptyContext, joinContexts } from '../core/clock/caus
 import type { Json } from '../core/codec/value'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { classes, type DataClass } from '../node/node-message'
-import type { NodeState } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
-import { emptyLedger } from '../node/outbox/ledger'
 import { deltaOf, type Replica } from '../replica/replica'
 import { type Direction, noneRestored, noteRestored, restoredAs } from '../replica/restored'
 import type { StoreContext } from '../store/context'
@@ -17,7 +15,7 @@ import type { LocalField } from '../store/plan'
 import { type AnyCrdt, shownState } from '../types/contract'
 import { showsSameWhole } from '../types/looks-same'
 import { partScope } from '../types/product'
-import { classScope } from './field'
+import { classScope, classState } from './field'
 import {
   type Crossed,
   dotsOfEdit,
@@ -92,27 +90,24 @@ export function nextStep(context: StoreContext, steps: readonly Step[]): Step | 
   return step
 }
 
-function replicaIn(context: StoreContext, of: DataClass): Replica<AnyCrdt> {
-  return shownOf(context.state(), of)
-}
-
 /** Returns true if the store has an edit, no part of it was rejected, and its undo brings back nothing that was. */
 function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
   const { ledger, irreversible } = context.state().outbox[of]
-  const barred = [ledger.voids, irreversible]
-  return hasEdit(replicaIn(context, of).seen, edit) && barred.every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
+  return (
+    hasEdit(shownOf(context.state(), of).seen, edit) &&
+    [ledger.voids, irreversible].every(dots => contextsDisjoint(dots, dotsOfEdit(edit)))
+  )
 }
 
 function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>): void {
-  const after = replicaIn(recorder.context, of)
-  const known = recorder.context.state().outbox[of].ledger
-  const ledger = known === emptyLedger ? undefined : known
+  const after = shownOf(recorder.context.state(), of)
+  const { ledger } = recorder.context.state().outbox[of]
   const back = recorder.commit?.()
   const joined: UndoStack[] = []
   for (const track of recorder.tracks.values()) {
-    const { place, stack } = track
-    const { at } = place
-    if (place.of !== of || before.state[at] === after.state[at]) continue
+    const { stack } = track
+    const { at } = track.place
+    if (track.place.of !== of || before.state[at] === after.state[at]) continue
     if (!back && !joined.includes(stack)) {
       if (stack.options.isUndoable === false) continue
       openStep(recorder, stack)
@@ -150,21 +145,21 @@ function openStep(recorder: Recorder, stack: UndoStack): void {
 /** Steps without visible effect are reverted too, since the steps around them build on that. */
 function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selection?: Json): Crossed | undefined {
   const { context } = recorder
-  const others = stack[direction === 'undo' ? 'redo' : 'undo']
+  const others = direction === 'undo' ? stack.redo : stack.undo
   const steps = stack[direction]
-  const back: Step = { id: ++recorder.count, selection, edits: new Map() }
+  const back: Step = { id: ++recorder.count, edits: new Map() }
   const operations: Crossed['operations'] = {}
-  context.assertOpen()
+  const stateOf = ({ place }: Track): unknown => classState({ context, place })[place.at]
   stack.lastMs = undefined
   for (let step = nextStep(context, steps); step; step = nextStep(context, steps)) {
     const { edits } = step
     const tracks = [...edits.keys()]
-    const before = context.state()
+    const before = tracks.map(stateOf)
     back.selection = step.after?.[0] ?? selection
     back.after = [step.selection]
     for (const of of classes) {
       const restored = new Map(tracks.filter(track => track.place.of === of).map(track => [track, track.restored]))
-      if (restored.size === 0) continue
+      if (!restored.size) continue
       // Runs before any listener, and not at all if the change fails.
       recorder.commit = () => {
         recorder.commit = undefined
@@ -192,9 +187,10 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
       }
     }
     if (steps.includes(step)) steps.splice(steps.indexOf(step), 1)
-    if (tracks.some(track => isVisible(context, track, before))) return { selection: step.selection, operations }
+    if (tracks.some((track, i) => !track.showsSame(track.place.type, before[i], stateOf(track))))
+      return { selection: step.selection, operations }
   }
-  if (others.at(-1) === back && (others.length === 1 || back.edits.size === 0)) others.pop()
+  if (others.at(-1) === back && (others.length === 1 || !back.edits.size)) others.pop()
   return undefined
 }
 
@@ -221,12 +217,4 @@ function revert(
         })
     restored.set(track, dots)
   }
-}
-
-/** Returns true if a field looks different than before. */
-function isVisible(context: StoreContext, { place, showsSame }: Track, before: NodeState): boolean {
-  const { of, at, type } = place
-  const record = context.plan[of]
-  const [old, now] = [before, context.state()].map(state => shownState(record, shownOf(state, of).state))
-  return !showsSame(type, old[at], now[at])
 }

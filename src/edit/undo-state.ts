@@ -25,7 +25,7 @@ export interface StepOptions {
 
 /** A version of a class with the state of one field only. */
 export type Snapshot = Delta<AnyCrdt> & {
-  /** The ledger at that time, unless it was empty. Under another one, the same dots may have other content. */
+  /** The ledger at that time; a saved snapshot has none. Under another one, the same dots may have other content. */
   readonly ledger?: Ledger | undefined
 }
 
@@ -40,7 +40,7 @@ export interface FieldEdit {
 export interface Step {
   /** Ascends over all steps of a store. */
   id: number
-  selection: Json | undefined
+  selection?: Json | undefined
   /** Holds the selection after its last change, once the editor has reported that. It is not saved. */
   after?: readonly (Json | undefined)[] | undefined
   /** Oldest first. */
@@ -91,7 +91,7 @@ export interface Track {
 export interface Recorder {
   readonly context: StoreContext
   readonly tracks: Map<LocalField, Track>
-  /** By the name of its text, the editor that undoes a step and restores its selection. */
+  /** The editor that last used a text name or a carets field, as its function that undoes a step and restores the selection. */
   readonly editors: Map<unknown, UndoStack['cross']>
   /** The highest number of any step or stored record. */
   count: number

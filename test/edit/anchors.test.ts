@@ -107,7 +107,10 @@ profile.self = profile
 
 test.each<[UserLabel | null, object]>([
   [{ name: 'Ann', color: undefined }, { name: 'Ann' }],
-  [{ name: null, color: 'red' }, { color: 'red' }],
+  [
+    { name: null, color: 'red' },
+    { name: null, color: 'red' },
+  ],
   [null, {}],
   [profile, { name: 'Ann' }],
 ])('only the name and color of a user are shared: %#', async (user, label) => {

@@ -148,7 +148,7 @@ test('an editor throws for edits while it is not mounted, and syncs while it is'
   const editor = new Editor({ element: null, content: paragraphs('ignored'), extensions: [...kit, tiptap(store.page)] })
   onTestFinished(() => editor.destroy())
   for (const text of ['a', 'aa']) {
-    expect(() => editor.commands.setContent(paragraphs('lost'))).toThrow('mount the editor before you edit')
+    expect(() => editor.commands.setContent(paragraphs('lost'))).toThrow('mount the editor first')
     editor.commands.setTextSelection(1)
     editor.mount(document.createElement('div'))
     editor.commands.insertContentAt(1, 'a')

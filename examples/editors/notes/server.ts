@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { open, type Storage } from 'meldkit/store'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { bundle } from './bundle'
+import { comments } from './comments'
 import { schema } from './schema'
 
 export const editors = readdirSync('examples/editors').flatMap(file => file.match(/^.+(?=\.tsx?$)/) ?? [])
@@ -44,12 +45,15 @@ export async function serve(port: number, storage: Storage) {
   })
   await new Promise<void>(resolve => http.listen(port, '127.0.0.1', resolve))
   const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`
-  const store = await open(schema, {
-    replica: 'server',
-    store: 'notes',
-    storage,
-    peers: [webSocketServer({ server: http, path: '/sync', allowedOrigins: [url] })],
-  })
+  const store = await open(
+    { ...schema, comments },
+    {
+      replica: 'server',
+      store: 'notes',
+      storage,
+      peers: [webSocketServer({ server: http, path: '/sync', allowedOrigins: [url] })],
+    },
+  )
   return {
     store,
     url,

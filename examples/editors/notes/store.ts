@@ -3,13 +3,17 @@
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
+import { comments } from './comments'
 import { schema } from './schema'
 
-export const store = await open(schema, {
-  store: 'notes',
-  storage: indexedDbStorage('notes'),
-  peers: [webSocket(`ws://${location.host}/sync`)],
-})
+export const store = await open(
+  { ...schema, comments },
+  {
+    store: 'notes',
+    storage: indexedDbStorage('notes'),
+    peers: [webSocket(`ws://${location.host}/sync`)],
+  },
+)
 export const user = { name: 'Guest', ...Object.fromEntries(new URLSearchParams(location.search)) }
 
 const status = document.querySelector('#status') as HTMLElement

@@ -4,7 +4,7 @@
 
 import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
-import { listen } from './dom-events'
+import { listen } from './listen'
 
 /** A node and an offset, as in a DOM range. */
 export type DomPoint = readonly [Node, number]

@@ -23,6 +23,7 @@ import { editable } from '../editable'
 import { caretDecorations } from './codemirror-carets'
 import { historyRequest, redirectedHistory } from './codemirror-history'
 import { forwardEvents } from './dom-events'
+import { listenToEditContext } from './edit-context'
 import { fromReplacements, type Replacement, toReplacements } from './replacements'
 
 /** A CodeMirror extension with `undo` and `redo`. Syncing stops when the view is destroyed or the extension is removed. */
@@ -106,7 +107,7 @@ function connect(view: EditorView, handle: TextHandle, options: EditorOptions, c
     { show: update => view.dispatch(transactionFor(view.state, update)), flush: report, isEditable },
     options,
   )
-  const stop = forwardEvents(view.contentDOM, core)
+  const stop = forwardEvents(view.contentDOM, core, listenToEditContext)
   let hasMoved = true
   if (view.state.doc.toString() !== applied('', core.content)) core.reset(view.state.doc.length)
   cores.unshift(core)

@@ -3,19 +3,9 @@
  */
 
 import type { Editable } from '../adapter'
+import type { listenToEditContext } from './edit-context'
 import { enableEditMenu } from './edit-menu'
-
-/** Adds listeners that run before those of the editor. Returns a function that removes them. */
-export function listen(
-  target: EventTarget,
-  listeners: { readonly [Name in keyof HTMLElementEventMap]?: (event: HTMLElementEventMap[Name]) => void },
-): () => void {
-  const entries = Object.entries(listeners) as [string, EventListener][]
-  for (const [name, listener] of entries) target.addEventListener(name, listener, true)
-  return () => {
-    for (const [name, listener] of entries) target.removeEventListener(name, listener, true)
-  }
-}
+import { listen } from './listen'
 
 /** Returns what an input event asks of the history, if anything. */
 export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | undefined {
@@ -23,22 +13,25 @@ export function historyCommand({ inputType }: InputEvent): 'undo' | 'redo' | und
 }
 
 /** Reports compositions in an element, and takes over undo by keyboard and menu. Returns an unsubscribe function. */
-export function forwardEvents(element: HTMLElement, core: Editable): () => void {
+export function forwardEvents(
+  element: HTMLElement,
+  core: Editable,
+  listenToContext?: typeof listenToEditContext,
+): () => void {
+  const document = element.ownerDocument
   let timer: ReturnType<typeof setTimeout> | undefined
-  let stopContext: (() => void) | undefined
   let decoy: HTMLElement | undefined
-  let [isComposing, isMenuShared] = [false, true]
+  let isComposing = false
+  let isMenuShared = true
   const compose = (next: boolean): void => {
     isComposing = next
     core.compose(next)
   }
   const isMenuBehind = (): boolean =>
-    (['undo', 'redo'] as const).some(
-      name => core.can(name) && element.ownerDocument.queryCommandEnabled?.(name) === false,
-    )
+    (['undo', 'redo'] as const).some(name => core.can(name) && document.queryCommandEnabled?.(name) === false)
   const updateMenu = (): void => {
     if (isComposing || !isMenuShared || !element.matches(':focus') || !isMenuBehind()) return
-    decoy ??= element.ownerDocument.createElement('div')
+    decoy ??= document.createElement('div')
     decoy.onbeforeinput = beforeinput
     enableEditMenu(element, decoy)
     // A browser may keep a history for each element.
@@ -57,7 +50,7 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
   const run = (event: Event, command: 'undo' | 'redo' | undefined): void => {
     if (!command) return
     const path = event.composedPath() as Element[]
-    const depth = path.indexOf(event.currentTarget as Element)
+    const depth = path.indexOf(element)
     if (depth > 0) {
       // A text field inside the editor has a history of its own. The editor's keymap must not see the event either.
       if (path[0]?.matches('input,textarea,[contenteditable]'))
@@ -69,7 +62,7 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
     event.preventDefault()
     event.stopImmediatePropagation()
     // A page has one native history. Once the focused field's steps are used up, the browser sends the command here.
-    if (event.type !== 'keydown' && !element.matches(':focus') && element.ownerDocument.querySelector(':focus')) return
+    if (event.type !== 'keydown' && !element.matches(':focus') && document.querySelector(':focus')) return
     compose(false)
     core[command]()
   }
@@ -79,17 +72,10 @@ export function forwardEvents(element: HTMLElement, core: Editable): () => void 
       compose(true)
     },
     compositionend: endSoon,
-    textupdate: updateMenuSoon,
   }
-  // An element with an EditContext gets no composition events. An editor may attach one at any time before the focus.
-  const followContext = (): void => {
-    const { editContext } = element as { readonly editContext?: EventTarget }
-    if (editContext) stopContext = listen(editContext, composition)
-  }
-  followContext()
+  const stopContext = listenToContext?.(element, composition, updateMenuSoon)
   const stop = listen(element, {
     ...composition,
-    focus: followContext,
     blur() {
       decoy?.remove()
       endSoon()

@@ -5,7 +5,7 @@
  * step in each direction. The commands then arrive there, as `beforeinput`.
  */
 
-const hiddenEvents = ['focus', 'blur', 'focusin', 'focusout', 'input']
+import { listen } from './listen'
 
 /** Puts the steps into `decoy`, and returns the focus and the selection to `element`. */
 export function enableEditMenu(element: HTMLElement, decoy: HTMLElement): void {
@@ -13,7 +13,13 @@ export function enableEditMenu(element: HTMLElement, decoy: HTMLElement): void {
   const selection = ((element.getRootNode() as Document).getSelection?.() ?? document.getSelection()) as Selection
   const { anchorNode, anchorOffset, focusNode, focusOffset } = selection
   const hide = (event: Event): void => event.stopImmediatePropagation()
-  for (const name of hiddenEvents) document.defaultView?.addEventListener(name, hide, true)
+  const stop = listen(document.defaultView as Window, {
+    focus: hide,
+    blur: hide,
+    focusin: hide,
+    focusout: hide,
+    input: hide,
+  })
   decoy.contentEditable = 'true'
   decoy.style.cssText = 'position:fixed;top:0'
   // Elements outside of a modal dialog cannot have the focus.
@@ -25,5 +31,5 @@ export function enableEditMenu(element: HTMLElement, decoy: HTMLElement): void {
   element.focus({ preventScroll: true })
   if (element.isContentEditable && anchorNode && focusNode)
     selection.setBaseAndExtent(anchorNode, anchorOffset, focusNode, focusOffset)
-  for (const name of hiddenEvents) document.defaultView?.removeEventListener(name, hide, true)
+  stop()
 }

@@ -31,9 +31,10 @@ import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'
 import { richModel } from '../rich-model'
 import { type CaretOverlay, caretOverlay, type DomPoint } from './caret-overlay'
-import { forwardEvents, listen } from './dom-events'
+import { forwardEvents } from './dom-events'
 import { lexicalDocument } from './lexical-document'
 import { isBuiltInMark } from './lexical-shapes'
+import { listen } from './listen'
 
 /** A position in a Lexical editor. The `anchor` and `focus` of a range selection are such points. */
 export type LexicalPoint = Readonly<Pick<PointType, 'key' | 'offset' | 'type'>>

@@ -10,6 +10,7 @@ import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../
 import { applied } from '../changes'
 import { editable } from '../editable'
 import { forwardEvents } from './dom-events'
+import { listenToEditContext } from './edit-context'
 import { caretPainter } from './monaco-carets'
 import { rangeOf, redirectHistory, trackModel } from './monaco-model'
 
@@ -91,7 +92,7 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
   function attach(): void {
     const input = isShown() && editor.getDomNode()?.querySelector<HTMLElement>('.native-edit-context, .inputarea')
     stopEvents?.()
-    stopEvents = input ? forwardEvents(input, core) : undefined
+    stopEvents = input ? forwardEvents(input, core, listenToEditContext) : undefined
     core.compose(false)
     core.select({ anchor: 0, head: 0 }, false)
     select()

@@ -5,16 +5,22 @@
 import type { Node } from 'prosemirror-model'
 import { Plugin, type Transaction } from 'prosemirror-state'
 import { DecorationSet, type EditorView } from 'prosemirror-view'
-import type { BindingControls, EditorCore, TextHandle } from '../adapter'
+import type { BindingControls, TextHandle } from '../adapter'
 import { fieldOf } from '../field'
-import { type Overlay, type ProseMirrorEditorOptions, type Session, session } from './prosemirror-session'
+import {
+  type Overlay,
+  type ProseMirrorEditorOptions,
+  type Session,
+  session,
+  type ViewCore,
+} from './prosemirror-session'
 
 /** Returns a plugin, a function that finds the core of a view or of the newest one, and the controls. `check` may reject a view. */
 export function bindingPlugin(
   handle: TextHandle,
   { ...options }: ProseMirrorEditorOptions,
   check?: (view: EditorView) => void,
-): readonly [Plugin, (view?: EditorView) => EditorCore | undefined, BindingControls] {
+): readonly [Plugin, (view?: EditorView) => ViewCore | undefined, BindingControls] {
   fieldOf('Editor', handle)
   const causes = new WeakMap<Node, Transaction>()
   const sessions = new Map<EditorView | undefined, Session>()
@@ -29,7 +35,7 @@ export function bindingPlugin(
         return { ...overlay, decorations: overlay.decorations.map(tr.mapping, tr.doc) }
       },
     },
-    filterTransaction: tr => [...sessions.values()].every(({ allows }) => allows(tr)),
+    filterTransaction: tr => [...sessions.values()].every(own => own.allows(tr)),
     props: {
       decorations: state => plugin.getState(state)?.decorations,
       editable: state => !plugin.getState(state)?.isReadOnly,
@@ -45,26 +51,26 @@ export function bindingPlugin(
       return {
         update: own.sync,
         destroy() {
-          const { state } = view
           // ProseMirror destroys and creates all plugin views when its list of plugins is another one.
-          const isKept = state.plugins !== plugins || view.props.plugins !== direct
-          if (isKept && state.plugins.includes(plugin) && state.schema === schema) return
+          const isKept = view.state.plugins !== plugins || view.props.plugins !== direct
+          if (isKept && view.state.plugins.includes(plugin) && view.state.schema === schema) return
           sessions.delete(view)
           own.destroy()
         },
       }
     },
   })
-  const sessionOf = (view?: EditorView): Session | undefined => sessions.get(view) ?? [...sessions.values()].at(-1)
+  const coreOf = (view?: EditorView): ViewCore | undefined =>
+    (sessions.get(view) ?? [...sessions.values()].at(-1))?.core
   return [
     plugin,
-    view => sessionOf(view)?.core,
+    coreOf,
     {
       setOptions(next) {
         Object.assign(options, next)
-        for (const { core } of sessions.values()) core.setOptions(next)
+        for (const own of sessions.values()) own.core.setOptions(next)
       },
-      positions: () => sessionOf()?.positions(),
+      positions: () => coreOf()?.positions(),
     },
   ]
 }

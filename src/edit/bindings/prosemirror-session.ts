@@ -8,7 +8,7 @@ import type { Node, ResolvedPos } from 'prosemirror-model'
 import { type EditorState, Selection, TextSelection, type Transaction } from 'prosemirror-state'
 import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
 import { looksSame } from '../../types/looks-same'
-import type { BindingOptions, EditorCore, EditorOptions, EditorUpdate, Positions, TextHandle } from '../adapter'
+import type { BindingControls, BindingOptions, Editable, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { TextSelection as StoredRange } from '../carets'
 import { editable } from '../editable'
 import { richModel } from '../rich-model'
@@ -37,11 +37,13 @@ export interface Overlay {
   readonly isReadOnly: boolean
 }
 
+/** The core of one view. */
+export type ViewCore = Editable & BindingControls
+
 /** One bound view. */
 export interface Session {
-  readonly core: EditorCore
-  /** Undefined until the view shows the text. */
-  readonly positions: () => Positions<number> | undefined
+  /** Its positions are those of the view. */
+  readonly core: ViewCore
   /** Reports what happened in the view. */
   readonly sync: () => void
   /** Shows carets and permission again, for a plugin state that may be new. */
@@ -114,7 +116,8 @@ export function session(
 
   /** Selects a node, cells, a gap or everything again, unless other users have changed that. */
   function restore(tr: Transaction, range: StoredRange, detail: Detail): void {
-    const [anchor, head] = [both.toShown(range.anchor) + detail[1], both.toShown(range.head) + detail[2]]
+    const anchor = both.toShown(range.anchor) + detail[1]
+    const head = both.toShown(range.head) + detail[2]
     try {
       const next = Selection.fromJSON(tr.doc, { type: detail[0], anchor, head, pos: head })
       if (looksSame(described(next), [range, detail])) tr.setSelection(next)
@@ -128,7 +131,7 @@ export function session(
     const root: Transaction | undefined = tr.getMeta('appendedTransaction')
     if (root && addsTail(tr)) return void both.addTail(tr.doc)
     const changes = both.read(tr)
-    const isUndoable = [tr, root].every(each => each?.getMeta('addToHistory') !== false)
+    const isUndoable = tr.getMeta('addToHistory') !== false && root?.getMeta('addToHistory') !== false
     if (changes.length > 0) core.edit(changes, { isUndoable })
   }
 
@@ -169,11 +172,11 @@ export function session(
       Decoration.node(from, to, { class: 'meldkit-unknown', 'data-type': type, style: 'outline:1px dashed #999' }),
     )
     const carets = latest.carets.flatMap(caret => {
-      const [anchor, head] = [both.toShown(caret.anchor), both.toShown(caret.head)]
-      const key = caret.id + caret.name + caret.color
+      const anchor = both.toShown(caret.anchor)
+      const head = both.toShown(caret.head)
       return [
         Decoration.widget(head, () => caretElement(document, caret, options.renderCaret), {
-          key,
+          key: caret.id + caret.name + caret.color,
           side: 1,
           ignoreSelection: true,
         }),
@@ -206,8 +209,7 @@ export function session(
   }
 
   return {
-    core,
-    positions: () => known && [core.positions()[0], both.toStored, both.toShown],
+    core: { ...core, positions: () => known && [core.positions()[0], both.toStored, both.toShown] },
     sync,
     refresh() {
       isStale = true

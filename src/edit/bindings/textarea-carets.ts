@@ -4,7 +4,7 @@
 
 import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
-import { listen } from './dom-events'
+import { listen } from './listen'
 
 /** Draws at most once a frame, and only while others have carets in the text. */
 export interface CaretMirror {

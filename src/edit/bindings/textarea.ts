@@ -9,7 +9,8 @@ import { isLow } from '../../types/sequences/text/unicode'
 import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied, type Changes, newLength, oldLength } from '../changes'
 import { editable } from '../editable'
-import { forwardEvents, historyCommand, listen } from './dom-events'
+import { forwardEvents, historyCommand } from './dom-events'
+import { listen } from './listen'
 
 /**
  * Keeps a `textarea` or an `input` in sync with a text field.

@@ -54,13 +54,13 @@ export function tiptap(
     priority: 1,
     // Tiptap 2 and the first versions of 3 have no `mount` event. They emit `create` a task later.
     onBeforeCreate: ({ editor }) =>
-      void editor
+      editor
         .on('mount', start)
         .on('create', start)
         .on('beforeTransaction', ({ transaction }) =>
           // Without a view, Tiptap runs no plugins and has a document of its own.
           invariant(!editor.isDestroyed || !transaction.docChanged, 'argument', () => {
-            return 'Tiptap: mount the editor before you edit. Without a DOM, see docs/editors/server.md.'
+            return 'Tiptap: mount the editor first, or see docs/editors/server.md.'
           }),
         ),
     // Extensions such as UniqueID look for this name. They write once its provider has synced, which this one never reports.
