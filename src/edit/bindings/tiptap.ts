@@ -60,7 +60,7 @@ export function tiptap(
         .on('beforeTransaction', ({ transaction }) =>
           // Without a view, Tiptap runs no plugins and has a document of its own.
           invariant(!editor.isDestroyed || !transaction.docChanged, 'argument', () => {
-            return 'Tiptap: mount the editor first, or see docs/editors/server.md.'
+            return 'Tiptap: mount the editor first. See docs/editors/server.md.'
           }),
         ),
     // Extensions such as UniqueID look for this name. They write once its provider has synced, which this one never reports.
