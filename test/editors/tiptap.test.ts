@@ -8,9 +8,8 @@ const scenario = editorSuite('tiptap', ['page', 'rich', 'note'])
 
 scenario('a peer who selects a rule, an image, a gap or cells moves nothing', async ({ alice, bob }) => {
   await alice.page.evaluate(() => {
-    const image = '<img src="data:image/gif;base64,R0lGODlhAQABAAAAACwAAAAAAQABAAA=">'
     const { editor } = document.querySelector('.tiptap') as TiptapEditorHTMLElement
-    editor?.commands.setContent(`<p>a</p><hr>${image}<table><tr><td>1</td><td>2</td></tr></table><p>end</p>`)
+    editor?.commands.setContent('<p>a</p><hr><img src="/a.png"><table><tr><td>1</td><td>2</td></tr></table><p>end</p>')
   })
   await eventually(bob.text).toContain('end')
   const select = (json: object) => () =>
