@@ -7,7 +7,7 @@ export default {
     'test/browser/*.test.ts',
     'test/editors/*.ts',
     'test/editors/drivers/*.ts',
-    'test/editors/support/{tab,mixed-driver}.ts',
+    'test/editors/support/{tab,mixed-driver,nested-page}.ts',
     'test/processes/*.test.ts',
     'test/processes/writer.ts',
     'test/processes/support/{built-in-websocket,feed-server,presence-page,race-server,room-server,soak,typing-after-gc,worker}.ts',

@@ -6,9 +6,16 @@ import type { Json } from '../core/codec/value'
 import type { LocalHandle } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import type { AnyCrdt } from '../types/contract'
-import type { CaretRenderer, CaretsHandle, CaretUser, ShownCaret, TextSelection, UserLabel } from './carets'
+import type {
+  CaretRenderer,
+  CaretsHandle,
+  CaretUser,
+  ShownCaret,
+  StableSelection,
+  TextSelection,
+  UserLabel,
+} from './carets'
 import type { Changes } from './changes'
-import type { ShownText } from './shown-text'
 import type { TextModel } from './text-model'
 
 /** An eventual or causal field that is a text or a rich text, or holds one at `path`. */
@@ -56,7 +63,10 @@ export type LiveOptions = Pick<EditorOptions, 'user' | 'readOnly'>
 
 /** The text that an editor shows, and the conversions between its offsets and the editor's positions, if those differ. */
 export type Positions<Position> = readonly [
-  text: Pick<ShownText, 'pin' | 'locate'>,
+  text: {
+    readonly pin: (selection: TextSelection) => StableSelection | undefined
+    readonly locate: (selection: StableSelection | undefined) => TextSelection | undefined
+  },
   toOffset?: (position: Position) => number,
   toPosition?: (offset: number) => Position,
 ]

@@ -29,7 +29,8 @@ export function caretPainter(
     const [node, style, key] = [document.createElement('div'), document.createElement('style'), keyOf(caret)]
     // A decoration has no style of its own, only a class.
     style.textContent = `.${classOf(caret)}{background:${selectionColor(caret)}}`
-    node.append(caretElement(document, caret, render), style)
+    // The zero-width space gives the caret a line.
+    node.append(caretElement(document, caret, render), '\u200b', style)
     const widget: CaretWidget = {
       head: caret.head,
       getId: () => key,

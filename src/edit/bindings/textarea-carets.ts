@@ -37,7 +37,8 @@ export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement, ren
     copy.style.cssText = `${copied.join('')}box-sizing:border-box;color:transparent;translate:${-scrollLeft}px ${-scrollTop}px;${oneLine}`
     // The margin leaves room for a name above the first line.
     frame.style.cssText = `position:absolute;left:0;top:0;margin:0;overflow:clip;overflow-clip-margin:12px;pointer-events:none;user-select:none;width:${clientWidth}px;height:${clientHeight}px`
-    copy.replaceChildren(...pieces(document, element.value, carets, renderCaret))
+    // The zero-width space gives a caret on an empty last line its height.
+    copy.replaceChildren(...pieces(document, element.value, carets, renderCaret), '\u200b')
     element.after(frame)
     const [box, origin] = [element.getBoundingClientRect(), frame.getBoundingClientRect()]
     frame.style.translate = `${box.x + clientLeft - origin.x}px ${box.y + clientTop - origin.y}px`
