@@ -59,7 +59,7 @@ test('user and readOnly change without binding again', async () => {
   const field = document.body.appendChild(element).querySelector('textarea') as HTMLTextAreaElement
   const state = () => [field.readOnly, page.carets.value.get('page-1')?.name]
   // happy-dom caches the answer from before the focus.
-  field.matches = () => document.activeElement === field
+  Object.assign(field, { matches: () => document.activeElement === field })
   await doing(() => field.focus())
   expect(state()).toEqual([true, undefined])
   for (const name of ['Ann', 'Anna']) {
