@@ -20,11 +20,12 @@ export interface StepOptions {
   readonly joins?: boolean | undefined
   /** A step keeps the selection of its first change. */
   readonly selection?: Json | undefined
+  readonly after?: Step['after']
 }
 
 /** A version of a class with the state of one field only. */
 export type Snapshot = Delta<AnyCrdt> & {
-  /** The ledger at that time, unless it was empty. Under another one, the same dots may have other content. */
+  /** The ledger at that time; a saved snapshot has none. Under another one, the same dots may have other content. */
   readonly ledger?: Ledger | undefined
 }
 
@@ -39,7 +40,9 @@ export interface FieldEdit {
 export interface Step {
   /** Ascends over all steps of a store. */
   id: number
-  readonly selection: Json | undefined
+  selection?: Json | undefined
+  /** Holds the selection after its last change, once the editor has reported that. It is not saved. */
+  after?: readonly (Json | undefined)[] | undefined
   /** Oldest first. */
   readonly edits: Map<Track, FieldEdit[]>
 }
@@ -58,7 +61,7 @@ export interface UndoStack extends Steps {
   lastMs?: number | undefined
   /** Runs `change`, and records it with these options. */
   record<Result>(options: StepOptions, change: () => Result): Result
-  /** Undoes or redoes a step, and keeps `selection` for the way back. Returns undefined if there is nothing to do. */
+  /** Undoes or redoes a step, and returns its selection. `selection` is for the way back, if the step lacks one. Returns undefined if there is nothing to do. */
   cross(direction: Direction, selection?: Json): Crossed | undefined
   can(direction: Direction): boolean
 }
@@ -76,6 +79,8 @@ export interface Track {
   readonly place: LocalField
   stack: UndoStack
   restored: RestoredDots
+  /** True after `clear`. Saved steps that are found later are dropped too. */
+  isCleared?: boolean
   /** Undefined while they load. */
   facets: Facets<unknown> | undefined
   /** The fast comparison of containers loads with their facets. */
@@ -86,6 +91,8 @@ export interface Track {
 export interface Recorder {
   readonly context: StoreContext
   readonly tracks: Map<LocalField, Track>
+  /** The editor that last used a text name or a carets field, as its function that undoes a step and restores the selection. */
+  readonly editors: Map<unknown, UndoStack['cross']>
   /** The highest number of any step or stored record. */
   count: number
   /** Set during an undo or redo: commits it, and returns the step that reverts it. */

@@ -6,8 +6,7 @@
  */
 
 import type { Editable } from '../adapter'
-
-const hiddenEvents = ['focus', 'blur', 'focusin', 'focusout', 'input']
+import { listen } from './listen'
 
 /** Returns true if the browser disables a command that the field's history could run. */
 export const isMenuBehind = (element: HTMLElement, core: Editable): boolean =>
@@ -18,9 +17,15 @@ export const isMenuBehind = (element: HTMLElement, core: Editable): boolean =>
 /** Hides the focus and input events of `run` from the page. */
 export function withoutEvents(document: Document, run: () => void): void {
   const hide = (event: Event): void => event.stopImmediatePropagation()
-  for (const name of hiddenEvents) document.defaultView?.addEventListener(name, hide, true)
+  const stop = listen(document.defaultView as Window, {
+    focus: hide,
+    blur: hide,
+    focusin: hide,
+    focusout: hide,
+    input: hide,
+  })
   run()
-  for (const name of hiddenEvents) document.defaultView?.removeEventListener(name, hide, true)
+  stop()
 }
 
 /** Puts the steps into `decoy`, and returns the focus and the selection to `element`. */

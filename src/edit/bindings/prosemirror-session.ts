@@ -7,7 +7,9 @@
 import type { Node, ResolvedPos } from 'prosemirror-model'
 import { type EditorState, Selection, TextSelection, type Transaction } from 'prosemirror-state'
 import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
-import type { BindingOptions, Editable, EditorUpdate, TextHandle } from '../adapter'
+import { looksSame } from '../../types/looks-same'
+import type { BindingControls, BindingOptions, Editable, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
+import type { TextSelection as StoredRange } from '../carets'
 import { editable } from '../editable'
 import { richModel } from '../rich-model'
 import { caretElement, selectionColor } from './caret-element'
@@ -15,7 +17,7 @@ import { forwardEvents } from './dom-events'
 import { mirror } from './prosemirror-mirror'
 import { translator, type UnknownContent } from './prosemirror-schema'
 
-/** The options of `proseMirror` and `tiptap`. */
+/** The basic options of `proseMirror` and `tiptap`. Both accept the wider {@link ProseMirrorEditorOptions}. */
 export interface ProseMirrorOptions extends BindingOptions {
   /** The names under which nodes, marks and attributes are stored, such as `{ quote: 'blockquote', 'heading.size': 'level' }`. */
   readonly names?: Readonly<Record<string, string>> | undefined
@@ -23,15 +25,25 @@ export interface ProseMirrorOptions extends BindingOptions {
   readonly onUnknown?: ((content: UnknownContent) => void) | undefined
 }
 
+/** The options of `proseMirror` and `tiptap`. */
+export interface ProseMirrorEditorOptions extends Omit<ProseMirrorOptions, 'user'>, EditorOptions {}
+
+/** The type of a selection that is not one of text, and how far its ends are from the nearest positions in lines. */
+type Detail = [type: string, anchor: number, head: number]
+
 /** The state of the plugin. Transactions of the binding carry the next one as the meta `meldkit`. */
 export interface Overlay {
   readonly decorations: DecorationSet
   readonly isReadOnly: boolean
 }
 
+/** The core of one view. */
+export type ViewCore = Editable & BindingControls
+
 /** One bound view. */
 export interface Session {
-  readonly core: Editable
+  /** Its positions are those of the view. */
+  readonly core: ViewCore
   /** Reports what happened in the view. */
   readonly sync: () => void
   /** Shows carets and permission again, for a plugin state that may be new. */
@@ -45,7 +57,7 @@ export interface Session {
 export function session(
   view: EditorView,
   handle: TextHandle,
-  options: ProseMirrorOptions,
+  options: ProseMirrorEditorOptions,
   causes: WeakMap<Node, Transaction>,
 ): Session {
   const document = view.dom.ownerDocument
@@ -67,7 +79,11 @@ export function session(
   let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }
   let isStale = false
   let isSyncing = false
-  const core = editable(handle, { model: richModel(schema.knowsMark, schema.canOverlap), flush, show }, options)
+  const core = editable(
+    handle,
+    { model: richModel(schema.knowsMark, schema.canOverlap), flush, show, isEditable: () => view.editable },
+    options,
+  )
   const both = mirror(schema, core.content)
   const stop = forwardEvents(view.dom, core)
 
@@ -84,8 +100,30 @@ export function session(
     } finally {
       isSyncing = false
     }
-    const { anchor, head } = view.state.selection
-    core.select({ anchor: both.toStored(anchor), head: both.toStored(head) }, view.hasFocus())
+    const [range, detail] = described(view.state.selection)
+    core.select(range, view.hasFocus(), detail)
+  }
+
+  function described(selection: Selection): readonly [StoredRange, Detail | undefined] {
+    // The JSON of a cell selection has the positions of its cells.
+    const { type, anchor = selection.anchor, head = selection.head } = selection.toJSON()
+    const range = { anchor: both.toStored(anchor), head: both.toStored(head) }
+    return [
+      range,
+      type === 'text' ? undefined : [type, anchor - both.toShown(range.anchor), head - both.toShown(range.head)],
+    ]
+  }
+
+  /** Selects a node, cells, a gap or everything again, unless other users have changed that. */
+  function restore(tr: Transaction, range: StoredRange, detail: Detail): void {
+    const anchor = both.toShown(range.anchor) + detail[1]
+    const head = both.toShown(range.head) + detail[2]
+    try {
+      const next = Selection.fromJSON(tr.doc, { type: detail[0], anchor, head, pos: head })
+      if (looksSame(described(next), [range, detail])) tr.setSelection(next)
+    } catch {
+      // The selection of text stays.
+    }
   }
 
   function write(tr: Transaction): void {
@@ -93,7 +131,7 @@ export function session(
     const root: Transaction | undefined = tr.getMeta('appendedTransaction')
     if (root && addsTail(tr)) return void both.addTail(tr.doc)
     const changes = both.read(tr)
-    const isUndoable = [tr, root].every(each => each?.getMeta('addToHistory') !== false)
+    const isUndoable = tr.getMeta('addToHistory') !== false && root?.getMeta('addToHistory') !== false
     if (changes.length > 0) core.edit(changes, { isUndoable })
   }
 
@@ -110,7 +148,7 @@ export function session(
 
   function show(update: EditorUpdate): void {
     if (view.isDestroyed) return
-    const { changes, selection, isUndo } = update
+    const { changes, selection, detail, isUndo } = update
     const old = view.state.selection
     const tr = both.show(view.state, changes)
     latest = update
@@ -118,9 +156,9 @@ export function session(
       const end = (side: 'anchor' | 'head'): ResolvedPos => tr.doc.resolve(both.toShown(selection[side]))
       const next = TextSelection.between(end('anchor'), end('head'))
       if (!next.eq(tr.selection)) tr.setSelection(next)
+      if (isUndo && detail) restore(tr, selection, detail as Detail)
     }
     dispatch(isUndo ? tr.scrollIntoView() : tr)
-    if (tr.docChanged && view.state.selection.$head.parentOffset === 0) queueMicrotask(sync)
   }
 
   function decorations(): Decoration[] {
@@ -128,10 +166,14 @@ export function session(
       Decoration.node(from, to, { class: 'meldkit-unknown', 'data-type': type, style: 'outline:1px dashed #999' }),
     )
     const carets = latest.carets.flatMap(caret => {
-      const [anchor, head] = [both.toShown(caret.anchor), both.toShown(caret.head)]
-      const key = caret.id + caret.name + caret.color
+      const anchor = both.toShown(caret.anchor)
+      const head = both.toShown(caret.head)
       return [
-        Decoration.widget(head, () => caretElement(document, caret), { key, side: 1, ignoreSelection: true }),
+        Decoration.widget(head, () => caretElement(document, caret, options.renderCaret), {
+          key: caret.id + caret.name + caret.color,
+          side: 1,
+          ignoreSelection: true,
+        }),
         Decoration.inline(Math.min(anchor, head), Math.max(anchor, head), {
           class: 'meldkit-selection',
           style: `background:${selectionColor(caret)}`,
@@ -149,7 +191,10 @@ export function session(
     replaced = state
     isStale = false
     try {
-      view.dispatch(tr.setMeta('meldkit', overlay).setMeta('addToHistory', false))
+      // Plugins recognize the changes of other users by the meta of y-prosemirror.
+      view.dispatch(
+        tr.setMeta('meldkit', overlay).setMeta('addToHistory', false).setMeta('y-sync$', { isChangeOrigin: true }),
+      )
     } finally {
       replaced = undefined
     }
@@ -158,7 +203,7 @@ export function session(
   }
 
   return {
-    core,
+    core: { ...core, positions: () => known && [core.positions()[0], both.toStored, both.toShown] },
     sync,
     refresh() {
       isStale = true
