@@ -31,7 +31,13 @@ describe.each(formats)('$name', ({ name, get, set }) => {
   test('an edited document reads as it was set', () =>
     fc.assert(
       fc.asyncProperty(knownBlocks, knownBlocks, knownBlocks, async (shared, older, newer) => {
-        const page = await pageWith(contentOf([...older, ...shared]))
+        // In Tiptap's schema, code hides other marks. They are kept, so they show again without it.
+        const page = await pageWith(
+          contentOf([...older, ...shared]).map(([text, marks = {}]) => [
+            text,
+            name === 'ProseMirror' && marks.code ? { code: true, ...(marks.embed && { embed: marks.embed }) } : marks,
+          ]),
+        )
         const source = get(await pageWith(contentOf([...shared, ...newer])))
         set(page, source)
         expect(get(page)).toBe(source)

@@ -20,7 +20,7 @@ test.each(editors)('the example for %s syncs', { timeout: 300_000 }, async name 
 })
 
 test('a comment follows its text for both users, until it is resolved', { timeout: 300_000 }, async () => {
-  const { alice, bob, errors, close } = await openExample(browser, 'comments')
+  const { alice, bob, errors, close } = await openExample('comments')
   const texts = ({ page }: typeof alice, selector: string) => eventually(() => page.locator(selector).allTextContents())
   try {
     await alice.page.click('.tiptap')

@@ -1,18 +1,16 @@
 // Real undo keys in an input inside the document belong to that input.
 
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { bundle } from '../../examples/editors/notes/bundle'
-import { launch, newPage } from './support/browser'
+import { twoSeats } from './support/browser'
 import { eventually } from './support/checks'
-
-const browser = await launch()
-afterAll(() => browser.close())
 
 const { js } = await bundle("import './test/editors/support/nested-page'")
 
 test.each(['tiptap', 'quill', 'lexical', 'codemirror'])('%s', { timeout: 300_000 }, async name => {
   const errors: string[] = []
-  const page = await newPage(browser, errors)
+  const [{ page }, other] = await twoSeats(errors)
+  await other.page.close()
   await page.addScriptTag({ content: js, type: 'module' })
   await page.waitForFunction(() => 'mountNested' in globalThis)
   await page.evaluate(name => mountNested(name), name)
