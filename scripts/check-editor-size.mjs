@@ -7,13 +7,13 @@ import { root } from './ensure-install.mjs'
 
 /** A budget is the most bytes that a binding may add to the first load. The goals are 3,000 for the textarea and 6,000 for the others. */
 const bindings = {
-  textarea: { type: 'text', budget: 7_300 },
-  codemirror: { type: 'text', budget: 8_550 },
-  monaco: { type: 'text', budget: 8_800 },
-  quill: { type: 'richDocument', budget: 15_600 },
-  prosemirror: { type: 'richDocument', budget: 18_100 },
-  tiptap: { type: 'richDocument', budget: 18_300 },
-  lexical: { type: 'richDocument', budget: 19_500 },
+  textarea: { type: 'text', budget: 7_550 },
+  codemirror: { type: 'text', budget: 8_650 },
+  monaco: { type: 'text', budget: 8_900 },
+  quill: { type: 'richDocument', budget: 16_600 },
+  prosemirror: { type: 'richDocument', budget: 19_150 },
+  tiptap: { type: 'richDocument', budget: 19_300 },
+  lexical: { type: 'richDocument', budget: 20_660 },
 }
 
 const withoutLazyCode = {

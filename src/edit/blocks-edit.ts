@@ -91,21 +91,19 @@ function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undef
 
 /** Visits the stretches in which none of several formattings of one text changes. */
 function eachStretch(lists: readonly (readonly Span[])[], visit: (length: number, marks: Values[]) => void): void {
-  const readers = lists.map(spans => ({ spans, index: -1, end: 0 }))
-  for (let at = 0; ; ) {
-    for (const reader of readers) if (reader.end === at) reader.end += reader.spans[++reader.index]?.text.length ?? 0
-    const end = Math.min(...readers.map(reader => reader.end))
-    if (end === at) return
+  for (const stacks = lists.map(spans => spans.toReversed()); stacks[0]?.length; ) {
+    const tops = stacks.map(stack => stack.pop() as Span)
+    const length = Math.min(...tops.map(({ text }) => text.length))
     visit(
-      end - at,
-      readers.map(({ spans, index }) => (spans[index] as Span).marks),
+      length,
+      tops.map(({ marks }) => marks),
     )
-    at = end
+    tops.forEach((top, i) => stacks[i]?.push(...sliced([top], length, Infinity)))
   }
 }
 
 /** Returns, for each new line, what it keeps of the old ones. */
-function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Number.POSITIVE_INFINITY): Piece[][] {
+function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Infinity): Piece[][] {
   const pieces = newer.map((): Piece[] => [])
   const size = (line: Line | undefined): number => (line as Line).text.length + 1
   const joined = (lines: readonly Line[]): string => lines.map(line => `${line.text}\n`).join('')
@@ -145,15 +143,14 @@ function keepLineFeeds(
 ): void {
   const lengthOf = (i: number): number => (stored[i] as Line).text.length
   const isLineFeed = ([i, from]: Piece): boolean => from === lengthOf(i)
-  const kept = pieces.filter(own => own.length > 0)
-  let count = 0
   pieces.forEach((own, j) => {
-    if (own === kept[count]) count++
     const [i, from = 0, , length = 0] = own.findLast(piece => !isLineFeed(piece)) ?? []
     if (i === undefined || from + length > lengthOf(i)) return
-    const later = kept[count]?.[0]
+    let next = j + 1
+    while (pieces[next]?.length === 0) next++
+    const later = pieces[next]?.[0]
     if (later?.[0] === i && !isLineFeed(later)) return
-    if (later?.[0] === i) kept[count]?.shift()
+    if (later?.[0] === i) pieces[next]?.shift()
     if (isLineFeed(own.at(-1) as Piece)) own.pop()
     own.push([i, lengthOf(i), (newer[j] as Line).text.length, 1])
   })

@@ -110,7 +110,7 @@ export function changedLines(
         if (i > 0) end(readBlock(step.marks?.block))
         add(text, step.marks ?? {})
       })
-    else pass(oldLength(step), 'retain' in step, 'retain' in step ? step.marks : undefined)
+    else pass(oldLength(step), 'retain' in step, (step as { readonly marks?: Values }).marks)
   }
   while (offset + spans.length > 0 && to < lines.length) pass(storedLength(lines[to] as Line) - offset || 1, true)
   if (spans.length > 0) end(paragraph)
@@ -128,6 +128,5 @@ export function withoutFillers(lines: readonly Line[]): Line[] {
 }
 
 function withMarks(marks: Values, changes: Values | undefined): Values {
-  if (!changes) return marks
   return Object.fromEntries(Object.entries({ ...marks, ...changes }).filter(([, value]) => value !== null))
 }

@@ -70,7 +70,7 @@ export function transformed(changes: Changes, other: Changes, wins: boolean): Ch
     if ('insert' in step) result.push(step)
     for (let left = oldLength(step); left > 0; ) {
       passInserts()
-      const next = other[at] ?? { retain: Number.POSITIVE_INFINITY }
+      const next = other[at] ?? { retain: Infinity }
       const length = Math.min(left, oldLength(next) - used)
       if ('retain' in next) result.push(resized(wins ? step : overridden(step, next.marks), length))
       used += length

@@ -20,7 +20,7 @@ export function withLineFeeds(text: string): string {
 }
 
 const returnsIn = /* @__PURE__ */ memoByIdentity((state: object): readonly number[] =>
-  Array.from(viewText(textOf(state)).matchAll(/\r\n/g), match => match.index),
+  [...viewText(textOf(state)).matchAll(/\r\n/g)].map(match => match.index),
 )
 
 /** Hides the `\r` of each `\r\n`. Texts that never had one pay nothing; others are searched after each change. */
@@ -48,6 +48,6 @@ export function hidingReturns(model: TextModel): ShownModel {
     length: state => toShown(state, model.length(state)),
     changes: (older, newer) => mapped(model.changes(older, newer), older, toShown, newer),
     repairs: (state, from, to) => mapped(model.repairs?.(state, from, toStored(state, to)) ?? [], state, toShown),
-    write: (edit, changes, read) => model.write(edit, hasReturns ? mapped(changes, read(), toStored) : changes, read),
+    write: (edit, changes, read) => model.write(edit, mapped(changes, read(), toStored), read),
   }
 }

@@ -8,14 +8,14 @@
 import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
 import type { AnyCrdt } from '../types/contract'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
-import type { DocumentTools } from '../types/sequences/rich-text/rich-document'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
+import type { DocumentTools } from '../types/sequences/rich-text/rich-lines'
 import type { Repair } from '../types/sequences/rich-text/rich-repairs'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
-import { isLineStart } from '../types/sequences/text/pairs'
+import { isLineStart, lineFeedFrom } from '../types/sequences/text/pairs'
 import { asSet, type Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
-import { endId, spaced, trackLines } from './document-write'
+import { insertsLine, spaced, trackLines } from './document-write'
 import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
 /**
@@ -60,7 +60,7 @@ export function richModel(
       const setMark: SetMark = (from, to, name, value, isNew) => {
         const isSet = canOverlap?.(name)
         if (canOverlap && edit.setOverlapping(from, to, name, [value ?? []].flat())) return
-        if (!tools || !(isSet || name === 'block' || name === 'textStyle' || name === 'link' || isPlainObject(value)))
+        if (!tools || !(isSet || /^(block|textStyle|link)$/.test(name) || isPlainObject(value)))
           return replaceMark(edit, from, to, name, value)
         tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
       }
@@ -90,10 +90,13 @@ export function richModel(
         const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())
         const reachesEnd =
-          total(changes, oldLength) > edit.length ||
-          (wasOpenEnded && tools && changes.some(step => 'insert' in step && step.insert.includes('\n')))
-        const endLine = (): unknown =>
-          write(edit, [{ retain: edit.length }, { insert: '\n', line: endId(textOf(read())) } as Repair], read)
+          total(changes, oldLength) > edit.length || (wasOpenEnded && tools && changes.some(insertsLine))
+        function endLine(): void {
+          // All users who end this line choose the same id for it.
+          const previous = tools ? lineFeedFrom(textOf(read()), edit.length - 1, -1) : -1
+          const line = `$${previous < 0 ? '' : tools?.lineId(textOf(read()), previous)}`
+          write(edit, [{ retain: edit.length }, { insert: '\n', line } as Repair], read)
+        }
         if (reachesEnd) endLine()
         const isExact = write(edit, changes, read)
         if (!richChanges && reachesEnd && edit.length > 0) edit.delete(edit.length - 1)

@@ -68,8 +68,7 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   }
 
   function moveTo(state: unknown, changes: Changes): void {
-    const [from, to] = repairs.length > 0 ? [0, Infinity] : changedRange(changes)
-    repairs = model.repairs(state, from, to)
+    repairs = repairs.length > 0 ? model.repairs(state, 0, Infinity) : model.repairs(state, ...changedRange(changes))
     waiting.push(repairs)
     base = state
   }

@@ -65,7 +65,7 @@ function cutsPairs(text: TextState, changes: Changes): boolean {
 
 /** Returns the marks of a step. */
 export function marksOf(step: Changes[number]): Values {
-  return ('marks' in step && step.marks) || {}
+  return (step as { readonly marks?: Values }).marks ?? {}
 }
 
 /** Returns true for rich texts. */

@@ -206,7 +206,7 @@ function lexicalDriver(handle: TextHandle): Driver {
     // `deleteCharacter` needs a browser to extend the selection.
     join: word =>
       update(word, selection => {
-        const previous = $block(word).getPreviousSibling<lexical.ElementNode>() as lexical.ElementNode
+        const previous = $block(word).getPreviousSibling() as lexical.ElementNode
         selection.anchor.set(previous.getKey(), previous.getChildrenSize(), 'element')
         selection.removeText()
       }),

@@ -2,8 +2,7 @@
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { indexBeside } from '../../src/types/sequences/cursor'
-import type { DocumentTools } from '../../src/types/sequences/rich-text/rich-document'
+import type { DocumentTools } from '../../src/types/sequences/rich-text/rich-lines'
 import { isDeep } from '../support/depth'
 import { drivers } from './editors'
 import { laws } from './laws'
@@ -53,16 +52,9 @@ const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][]
         mergeMark(edit, from, to, name, value, merging === 'set' ? undefined : merging),
     }),
   ],
-  ['a line feed that two users store counts twice', attributes, () => ({ writeRange: () => undefined as never })],
+  ['a line feed that two users store counts twice', attributes, () => ({ markStandIn() {} })],
   ['a deleted line leaves no mark', text, () => ({ markDeleted() {} })],
-  [
-    'a new line goes behind the spacer',
-    text,
-    () => ({
-      insertAfter: (edit, dot, lines) =>
-        edit.insert(dot ? (indexBeside(edit.scope.read()[0], dot, true) as number) : 0, lines),
-    }),
-  ],
+  ['a new line has no spacer', text, () => ({ insertLines: (edit, at, lines) => edit.insert(at, lines) })],
 ]
 
 test.runIf(isDeep).each(mutants)('the laws notice if %s', async (_, law, broken) => {

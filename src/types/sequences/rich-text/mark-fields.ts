@@ -83,11 +83,19 @@ function withField(fields: Fields, [key, ...rest]: readonly string[], value: Fie
   if (key === undefined) return value
   const parts = new Map<string, Fields>(isPlainObject(fields) ? Object.entries(fields as object) : [])
   parts.set(key, withField(parts.get(key), rest, value))
-  const keys = [...parts.keys()].filter(name => parts.get(name) !== undefined).sort()
+  return sortedRecord(parts, undefined)
+}
+
+/** Returns a frozen record without the values that are `absent`; undefined if it would be empty. */
+export function sortedRecord(
+  parts: ReadonlyMap<string, Fields>,
+  absent: Fields,
+): Readonly<Record<string, Json>> | undefined {
+  const keys = [...parts.keys()].filter(key => parts.get(key) !== absent).sort()
   return keys.length > 0
     ? (recordOf(
         keys,
-        keys.map(name => parts.get(name)),
-      ) as Json)
+        keys.map(key => parts.get(key)),
+      ) as Record<string, Json>)
     : undefined
 }

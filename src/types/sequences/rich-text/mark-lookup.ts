@@ -1,13 +1,13 @@
 /**
  * Reads the marks of a rich text by index, from its layout.
  */
-import { type Json, recordOf } from '../../../core/codec/value'
+import type { Json } from '../../../core/codec/value'
 import { indexBeside } from '../cursor'
 import { pathIn, seekIndex } from '../span-tree'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
-import { mergedValue } from './mark-fields'
+import { mergedValue, sortedRecord } from './mark-fields'
 import { layoutOf, probeAt } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 import { locatedAt } from './mark-range'
@@ -26,13 +26,7 @@ export const noMarks: Marks = /* @__PURE__ */ Object.freeze({})
 
 /** Returns frozen marks, ascending by name, without those that are null. */
 export function marksOf(values: ReadonlyMap<string, Json>): Marks {
-  const names = [...values.keys()].filter(name => values.get(name) !== null).sort()
-  return names.length === 0
-    ? noMarks
-    : (recordOf(
-        names,
-        names.map(name => values.get(name)),
-      ) as Marks)
+  return sortedRecord(values, null) ?? noMarks
 }
 
 /** Returns the marks that some operations make together. */

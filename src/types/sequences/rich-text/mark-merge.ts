@@ -85,14 +85,10 @@ export function mergeMark(
     return isSet || valuesEqual(shownAt(at), value)
   }
 
-  const own = (ops: readonly MarkEntry[] = []): string =>
-    `${ops
-      .filter(op => op.value?.name.startsWith(name))
-      .map(dotText)
-      .sort()}`
+  const own = (ops: readonly MarkEntry[] = []): unknown => ops.filter(op => op.value?.name.startsWith(name))
   let from = start
   formatsIn(scope.read(), start, end).forEach(({ to, winners }, i, all) => {
-    if (to < end && !rule.isSingle && own(winners) === own(all[i + 1]?.winners)) return
+    if (to < end && !rule.isSingle && valuesEqual(own(winners), own(all[i + 1]?.winners))) return
     const range = rangeOf(text, from, to, isSet ? tight : rule, value === null && !rule.isSingle)
     if (merging === 'new') write(range, value, [name], isBlock ? 0 : undefined)
     const shown = shownAt(from)

@@ -5,7 +5,7 @@
  * that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must stay until all replicas
  * know that the operation is void. So removing a mark is an operation too.
  */
-import { type Dot, dotText, isCounter } from '../../../core/clock/dot'
+import { compareDots, type Dot, dotText, isCounter } from '../../../core/clock/dot'
 import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
 import type { Reader, Writer } from '../../../core/codec/format'
 import type { Json } from '../../../core/codec/value'
@@ -48,7 +48,7 @@ export interface Rule extends MarkRule {
 /** Joins the parts of a name. Operations with such a name describe other marks, and are not shown. */
 export const separator = '\x1f'
 
-/** The name of the operation that covers a deleted line. Its value is an array with the line's block. */
+/** The name of the operation that covers a deleted line. Its value is the line's block, or true for a paragraph. */
 export const deletedName = '\x1f'
 
 /** The name of the operation on a line feed that several users may store. Its value is the id of the line. */
@@ -113,7 +113,7 @@ export function labelDot({ id, counter, value }: DotEntry<MarkOp>): Dot {
 
 /** Negative when `a` loses against `b`: by stamp, of equal ones by dot. */
 export function compareRanks(a: DotEntry<unknown>, b: DotEntry<unknown>): number {
-  return a.stamp - b.stamp || (a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1)
+  return a.stamp - b.stamp || compareDots(a, b)
 }
 
 /** The operations of a state, in no order. */
@@ -187,7 +187,7 @@ export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal
     write(writer, state) {
       const entries: DotEntry<MarkOp>[] = []
       champEach(state, found => void entries.push(...found))
-      entries.sort((a, b) => (a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1))
+      entries.sort(compareDots)
       writer.dots(entries, true, writeOp)
     },
     read(reader) {

@@ -25,7 +25,7 @@ export interface AnchorRef {
 /** The operations that count, ascending by rank, and their anchors by element. */
 export interface MarkIndex {
   readonly ops: readonly DotEntry<MarkOp>[]
-  /** By writer of the element, in the order of their places. */
+  /** By writer of the element, ascending by counter. */
   readonly anchors: ReadonlyMap<ReplicaId, readonly AnchorRef[]>
 }
 
@@ -40,28 +40,22 @@ export function indexMarks(state: MarkState): MarkIndex {
       const anchor = isStart ? value?.start : value?.end
       if (!anchor) continue
       const { id, counter, isAfter } = anchor
-      const refs = anchors.get(id)
       const ref = { counter, isAfter, isStart, op }
-      if (refs === undefined) anchors.set(id, [ref])
-      else refs.push(ref)
+      anchors.get(id)?.push(ref) ?? anchors.set(id, [ref])
     }
   })
-  for (const refs of anchors.values())
-    refs.sort((a, b) => a.counter - b.counter || Number(a.isAfter) - Number(b.isAfter))
+  for (const refs of anchors.values()) refs.sort((a, b) => a.counter - b.counter)
   return { ops, anchors }
 }
 
 /** The anchors at elements `from … to` of a writer, ascending. O(log m) and what is found. */
 function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
-  const refs = anchors.get(id)
-  if (refs === undefined || (refs[refs.length - 1] as AnchorRef).counter < from) return none
-  const first = countLeading(refs, ref => ref.counter < from)
-  let last = first
-  while (last < refs.length && (refs[last] as AnchorRef).counter <= to) last++
-  return first === last ? none : refs.slice(first, last)
+  const refs = anchors.get(id) ?? []
+  return refs.slice(
+    countLeading(refs, ref => ref.counter < from),
+    countLeading(refs, ref => ref.counter <= to),
+  )
 }
-
-const none: readonly AnchorRef[] = []
 
 /** Where operations begin and end: `2i` before the element at place `i`, tombstones counted, `2i + 1` behind it; NaN unknown. */
 export interface MarkPlaces {

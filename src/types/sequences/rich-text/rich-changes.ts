@@ -108,12 +108,10 @@ function rangeIn(text: TextState, { value }: MarkEntry): Range | undefined {
 /** Adds a step, or extends the last one if it is of the same kind and has the same marks. */
 function append(out: RichChange[], step: { retain: number } | { insert: string }, marks: Marks): void {
   const last = out.at(-1)
-  const isAlike = last !== undefined && !('delete' in last) && valuesEqual(last.marks ?? noMarks, marks)
-  if (isAlike && 'retain' in last && 'retain' in step)
-    out[out.length - 1] = { ...last, retain: last.retain + step.retain }
-  else if (isAlike && 'insert' in last && 'insert' in step)
-    out[out.length - 1] = { ...last, insert: last.insert + step.insert }
-  else out.push(Object.keys(marks).length === 0 ? step : { ...step, marks })
+  const kind = 'retain' in step ? 'retain' : 'insert'
+  if (last && kind in last && valuesEqual(Object(last).marks ?? noMarks, marks))
+    Object(last)[kind] += Object(step)[kind]
+  else out.push(valuesEqual(marks, noMarks) ? step : { ...step, marks })
 }
 
 /** Returns the marks that differ, with null for removed ones. */

@@ -14,7 +14,7 @@ import { compactSequence } from '../compact'
 import { isSettled } from '../settled'
 import { contestsOf } from './mark-layout'
 import { indexOfAnchor } from './mark-lookup'
-import { deletedName, type MarkEntry, type MarkOp, type MarkState, opsOf, separator } from './mark-op'
+import { deletedName, endedBy, type MarkEntry, type MarkOp, type MarkState, opAt, opsOf, separator } from './mark-op'
 import { indexMarks, placesOfMarks } from './mark-walk'
 import type { RichTextState } from './rich-state'
 
@@ -50,12 +50,12 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext): Mar
 
 /** Marks that are ended for all, and what ends a mark that is not there any more. */
 function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot[] {
-  const ops = opsOf(marks).filter(({ value }) => value?.overlaps === true)
-  const ends = ops.filter(entry => entry.value?.value === null && isStable(entry))
-  const ended = new Set(ends.map(({ value }) => dotText(value?.of as Dot)))
-  const voids = new Set(ops.filter(entry => isStable(entry) && ended.has(dotText(entry))))
-  const left = new Set(ops.filter(entry => !voids.has(entry)).map(entry => dotText(entry)))
-  return [...voids, ...ends.filter(({ value }) => !left.has(dotText(value?.of as Dot)))]
+  return opsOf(marks).flatMap(entry => {
+    const key = isStable(entry) && endedBy(entry)
+    const mark = key && opAt(marks, key)
+    if (!mark || !mark.value?.overlaps) return key ? entry : []
+    return isStable(mark) ? [mark, entry] : []
+  })
 }
 
 /** Those of the operations of one name, ascending by rank, that never count again. */

@@ -2,28 +2,9 @@
  * A rich text that accepts any mark name: the type that editor bindings share.
  */
 import { InvariantError } from '../../../core/base/error'
-import type { Json } from '../../../core/codec/value'
-import { dotAtIndex } from '../span-tree'
-import { type Probe, winnersAt } from './boundary-tree'
-import { originOf } from './mark-fields'
-import { layoutOf, probeOf } from './mark-layout'
-import { indexOfAnchor, winnersOf } from './mark-lookup'
-import { lineId, mergeMark } from './mark-merge'
-import {
-  anchorAt,
-  deletedName,
-  isMarkName,
-  type MarkOp,
-  type MarkRules,
-  markOp,
-  type NameCodec,
-  opNamed,
-} from './mark-op'
-import { rangeOf } from './mark-range'
-import { insertAfter, type OpenRich, writeRange } from './rich-edit'
+import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
 import { richHistory } from './rich-history'
-import { formatsNear, repairsNear } from './rich-repairs'
-import { type RichTextState, writeOp } from './rich-state'
+import { tools } from './rich-lines'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
@@ -44,31 +25,6 @@ const anyNames: NameCodec = {
     return [name, head % 2 === 1]
   },
 }
-
-const tools = {
-  formatsNear,
-  repairsNear,
-  lineId,
-  mergeMark,
-  writeRange,
-  originAt: (state: RichTextState, index: number) => originOf(winnersOf(state, index), 'block'),
-  insertAfter,
-  /** Marks a line as deleted, with all that others insert from its very start. Null removes that mark. */
-  markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to: number, value: Json): void {
-    const [text] = state
-    let { start, end } = rangeOf(text, from, to, { grows: 'none' }, false)
-    if (value) start = from > 0 ? anchorAt(dotAtIndex(text, from - 1), true) : null
-    // Lines that were deleted right before this one keep their own marks.
-    for (let other: MarkOp | undefined; value; start = other.end) {
-      other = opNamed(winnersAt(layoutOf(state).tree, probeOf(text, start) as Probe), deletedName)
-      if (!other?.end || indexOfAnchor(text, other.end) !== from) break
-    }
-    writeOp(scope, markOp(deletedName, value, start, end, null))
-  },
-}
-
-/** What editor bindings need of a document. They get it from the type, so a binding for a plain text does not include it. */
-export type DocumentTools = typeof tools
 
 // Names and rules are not part of the wire identity: each operation follows the rule of its author.
 /**

@@ -3,7 +3,6 @@
  */
 
 import { show } from '../../../core/base/error'
-import type { Dot } from '../../../core/clock/dot'
 import { checkValue } from '../../../core/codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
@@ -20,7 +19,7 @@ import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-st
 import type { RichSpan, RichValue } from './rich-view'
 
 /** From one index to another. */
-type Range = readonly [from: number, to: number]
+type Range = [from: number, to: number]
 
 /**
  * Makes the text and the marks those of a plain next value: spans, the view of a rich text with other spans or another text,
@@ -110,13 +109,11 @@ function reconcileSets(
     const labels = new Map(indexMarks(scope.read()[1]).ops.map(entry => [labelOf(entry), labelDot(entry)]))
     const edit = richEdit(scope, kind)
     dropTwins(ours, theirs)
-    for (const [id, now] of ours) {
-      const next = theirs.get(id)
-      if (next === undefined || !isSame(now, next)) edit.removeMark(id)
-    }
+    for (const [id, now] of ours) if (!valuesEqual(now, theirs.get(id))) edit.removeMark(id)
     for (const [id, next] of theirs) {
-      const now = ours.get(id)
-      if (now === undefined || !isSame(now, next)) writeSet(scope, name, rule, next, labels.get(id) ?? null)
+      let of = labels.get(id) ?? null
+      if (!valuesEqual(next, ours.get(id)))
+        for (const range of next.ranges) of = labelDot(writeRange(scope, range, rule, name, next.value, of))
     }
   }
 }
@@ -125,22 +122,11 @@ function reconcileSets(
 function dropTwins(ours: Map<string, Overlapping>, theirs: Map<string, Overlapping>): void {
   for (const [id, next] of theirs) {
     if (ours.has(id)) continue
-    const twin = [...ours].find(([known, now]) => !theirs.has(known) && isSame(now, next))
+    const twin = [...ours].find(([known, now]) => !theirs.has(known) && valuesEqual(now, next))
     if (twin === undefined) continue
     ours.delete(twin[0])
     theirs.delete(id)
   }
-}
-
-function writeSet(
-  scope: Scope<RichTextState>,
-  name: string,
-  rule: MarkRule,
-  { value, ranges }: Overlapping,
-  of: Dot | null,
-): void {
-  let mark = of
-  for (const range of ranges) mark = labelDot(writeRange(scope, range, rule, name, value, mark))
 }
 
 function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlapping> {
@@ -152,21 +138,13 @@ function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlappi
       if (!valuesEqual(set.value, value))
         refuse(`one value for the ${name} with the id ${show(id)} in all spans`, value)
       const last = set.ranges.at(-1)
-      if (last !== undefined && last[1] === at) set.ranges[set.ranges.length - 1] = [last[0], at + text.length]
-      else if (text.length > 0) set.ranges.push([at, at + text.length])
+      if (last?.[1] === at) last[1] += text.length
+      else if (text) set.ranges.push([at, at + text.length])
       sets.set(id, set)
     }
     at += text.length
   }
   return sets
-}
-
-function isSame(a: Overlapping, b: Overlapping): boolean {
-  return (
-    valuesEqual(a.value, b.value) &&
-    a.ranges.length === b.ranges.length &&
-    a.ranges.every(([from, to], i) => b.ranges[i]?.[0] === from && b.ranges[i]?.[1] === to)
-  )
 }
 
 /** The letters and the operations that show, and those that do not. */
@@ -178,9 +156,7 @@ export function whyRich(state: RichTextState): ReturnType<Facets<unknown>['why']
   for (const entry of opsOf(marks)) {
     const { name, value } = entry.value as MarkOp
     const { dot, stamp } = contribution(entry)
-    const told: Contribution = { dot, value, key: name, ...(stamp === undefined ? {} : { stamp }) }
-    if (shown.has(entry)) winners.push(told)
-    else losers.push(told)
+    ;(shown.has(entry) ? winners : losers).push({ dot, value, key: name, ...(stamp !== undefined && { stamp }) })
   }
   return { winners, losers }
 }

@@ -37,7 +37,7 @@ export function repairsNear(state: RichTextState, start: number, end: number): r
       indexOfAnchor(text, after) === index &&
       !isLineStart(text, index)
     )
-      push(index, { insert: '\n', marks: block ? { block } : {}, line: dotText(after), after })
+      push(index, { insert: '\n', marks: block && block !== true ? { block } : {}, line: dotText(after), after })
   }
   for (const { from, to, winners } of formatsNear(state, start, end)) {
     const deleted = opNamed(winners, deletedName)
@@ -45,7 +45,7 @@ export function repairsNear(state: RichTextState, start: number, end: number): r
     // Text that was typed into a deleted line keeps that line, even if the lines around it were joined.
     if (deleted) {
       restore(deleted.start, from, marksAt(state, lineFeedFrom(text, to, 1)).block)
-      restore(deleted.end, to, Object(deleted.value)[0])
+      restore(deleted.end, to, deleted.value)
     }
     if (
       line &&
