@@ -6,6 +6,7 @@
 
 import type { Dot } from '../core/clock/dot'
 import type { Json } from '../core/codec/value'
+import { standInName } from '../types/sequences/rich-text/mark-op'
 import type { OpenRich } from '../types/sequences/rich-text/rich-edit'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-lines'
 import type { Repair } from '../types/sequences/rich-text/rich-repairs'
@@ -60,7 +61,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
   for (const [from, at, repaired] of cuts) {
     if (repaired) {
       setLine(at, repaired)
-      tools.markStandIn(edit, at, repaired)
+      tools.writeTight(edit, at, at + 1, standInName, repaired)
     }
     // Only the first cut inside a line counts.
     if (repaired || from <= oldEnd || at <= newEnd || isLineStart(old, from) || isLineStart(text, at)) continue

@@ -52,7 +52,7 @@ const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][]
         mergeMark(edit, from, to, name, value, merging === 'set' ? undefined : merging),
     }),
   ],
-  ['a line feed that two users store counts twice', attributes, () => ({ markStandIn() {} })],
+  ['a line feed that two users store counts twice', attributes, () => ({ writeTight() {} })],
   ['a deleted line leaves no mark', text, () => ({ markDeleted() {} })],
   ['a new line has no spacer', text, () => ({ insertLines: (edit, at, lines) => edit.insert(at, lines) })],
 ]

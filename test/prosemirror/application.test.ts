@@ -46,9 +46,9 @@ test.each(
   const received: string[] = []
   for (const type of ['keydown', 'beforeinput']) field.addEventListener(type, () => received.push(type))
   expect(Object.values(undoEvents).map(event => field.dispatchEvent(event()))).toEqual([true, true])
-  expect([received, a.store.page.value.text]).toEqual([['keydown', 'beforeinput'], 'teapot\n\nend'])
+  expect([received, a.store.page.value.text]).toEqual([['keydown', 'beforeinput'], 'teapot\n\nend\n'])
   ann.view.dom.dispatchEvent(undoEvents.key())
-  expect(a.store.page.value.text).toBe('tea\n\nend')
+  expect(a.store.page.value.text).toBe('tea\n\nend\n')
 })
 
 test('no kind of undo works after setEditable(false)', async () => {

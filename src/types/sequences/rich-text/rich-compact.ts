@@ -51,9 +51,10 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext): Mar
 /** Marks that are ended for all, and what ends a mark that is not there any more. */
 function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot[] {
   return opsOf(marks).flatMap(entry => {
-    const key = isStable(entry) && endedBy(entry)
-    const mark = key && opAt(marks, key)
-    if (!mark || !mark.value?.overlaps) return key ? entry : []
+    const key = endedBy(entry)
+    if (!key || !isStable(entry)) return []
+    const mark = opAt(marks, key)
+    if (!mark?.value?.overlaps) return entry
     return isStable(mark) ? [mark, entry] : []
   })
 }

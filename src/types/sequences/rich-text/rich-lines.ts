@@ -10,12 +10,11 @@ import { originOf } from './mark-fields'
 import { layoutOf, probeOf } from './mark-layout'
 import { indexOfAnchor, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
-import { anchorAt, deletedName, type MarkOp, markOp, opNamed, standInName } from './mark-op'
-import { insertAfter, type OpenRich, writeRange } from './rich-edit'
+import { anchorAt, deletedName, type MarkOp, markOp, opNamed } from './mark-op'
+import { rangeOf } from './mark-range'
+import { insertAfter, type OpenRich } from './rich-edit'
 import { formatsNear, repairsNear } from './rich-repairs'
 import { type RichTextState, writeOp } from './rich-state'
-
-const tight = { grows: 'none' } as const
 
 /** Inserts text that ends with a line feed. Each new line starts with a deleted spacer. `after` is the tombstone to follow, if any. */
 function insertLines(edit: OpenRich, at: number, lines: string, after?: Dot): void {
@@ -39,18 +38,23 @@ function markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to
   writeOp(scope, markOp(deletedName, block ?? true, start, anchorAt(dotAtIndex(text, to - 1), true), null))
 }
 
-/** Removes that mark from the lines near a range. */
-function unmarkDeleted({ scope }: OpenRich, start: number, end: number): void {
-  const state = scope.read()
+/** Writes a hidden operation that covers nothing beside its range, even if it removes a mark. */
+function writeTight({ scope }: OpenRich, from: number, to: number, name: string, value: Json): void {
+  const { start, end } = rangeOf(scope.peek()[0], from, to, { grows: 'none' }, false)
+  writeOp(scope, markOp(name, value, start, end, null))
+}
+
+/** Removes the mark of deleted lines from the lines near a range. */
+function unmarkDeleted(edit: OpenRich, start: number, end: number): void {
+  const state = edit.scope.read()
   const [text] = state
   for (const { from, to, winners } of formatsNear(state, start, end))
     if (opNamed(winners, deletedName))
-      writeRange(
-        scope,
-        [lineFeedFrom(text, from - 1, -1) + 1, Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible)],
-        tight,
+      writeTight(
+        edit,
+        lineFeedFrom(text, from - 1, -1) + 1,
+        Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible),
         deletedName,
-        null,
         null,
       )
 }
@@ -60,11 +64,10 @@ export const tools = {
   insertLines,
   lineId,
   markDeleted,
-  markStandIn: ({ scope }: OpenRich, at: number, line: string): unknown =>
-    writeRange(scope, [at, at + 1], tight, standInName, line, null),
   mergeMark,
   repairsNear,
   unmarkDeleted,
+  writeTight,
   originAt: (state: RichTextState, index: number) => originOf(winnersOf(state, index), 'block'),
 }
 
