@@ -37,8 +37,8 @@ export function editOf(
   const push = (step: Changes[number], marks: Values = {}): void => {
     const last = changes.at(-1)
     if ('retain' in step && last && 'retain' in last && valuesEqual(last.marks ?? {}, marks))
-      changes[changes.length - 1] = { ...last, retain: last.retain + step.retain }
-    else changes.push({ ...step, ...compact<{ marks?: Values }>({ marks }) })
+      Object(last).retain += step.retain
+    else changes.push(compact<object>({ ...step, marks }) as Changes[number])
   }
   let [index, offset] = [0, 0]
   const deleteUpTo = (line: number, from: number): void => {

@@ -81,7 +81,7 @@ export function transformed(changes: Changes, other: Changes, wins: boolean): Ch
 }
 
 function overridden(step: RichChange, marks: object | undefined): RichChange {
-  return marks && 'marks' in step ? { ...step, marks: { ...step.marks, ...marks } } : step
+  return 'marks' in step ? { ...step, marks: { ...step.marks, ...marks } } : step
 }
 
 /** Throws unless `changes` are steps within a text of this length. */

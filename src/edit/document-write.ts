@@ -74,7 +74,7 @@ export function trackLines(tools: DocumentTools, edit: OpenRich, changes: Change
     // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
     const [first, last] = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1].map(i => dotAtIndex(old, i)) as [Dot, Dot]
     const rest = moved(oldEnd + 1, changes) - 1
-    const isKept = rest > newEnd && rest < text.root.visible && tools.lineId(text, rest) === id
+    const isKept = rest > newEnd && tools.lineId(text, rest) === id
     if (isKept && first.id === last.id && first.counter <= last.counter) setLine(rest, tools.lineId(text, newEnd))
   }
   // What this user wrote or joined is not a deleted line.

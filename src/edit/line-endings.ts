@@ -9,7 +9,7 @@ import { type TextModel, textOf } from './text-model'
 
 /** A model whose positions may differ from those of the stored text. */
 export interface ShownModel extends TextModel {
-  repairs(state: unknown, from: number, to: number): Changes
+  repairs(state: unknown, from: number, to: number, older?: unknown): Changes
   toStored(state: unknown, position: number): number
   toShown(state: unknown, position: number): number
 }
@@ -47,7 +47,8 @@ export function hidingReturns(model: TextModel): ShownModel {
     toShown,
     length: state => toShown(state, model.length(state)),
     changes: (older, newer) => mapped(model.changes(older, newer), older, toShown, newer),
-    repairs: (state, from, to) => mapped(model.repairs?.(state, from, toStored(state, to)) ?? [], state, toShown),
+    repairs: (state, from, to, older) =>
+      mapped(model.repairs?.(state, from, toStored(state, to), older) ?? [], state, toShown),
     write: (edit, changes, read) => model.write(edit, mapped(changes, read(), toStored), read),
   }
 }

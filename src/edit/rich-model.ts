@@ -11,8 +11,7 @@ import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-lines'
 import type { Repair } from '../types/sequences/rich-text/rich-repairs'
-import type { RichTextState } from '../types/sequences/rich-text/rich-state'
-import { isLineStart, lineFeedFrom } from '../types/sequences/text/pairs'
+import { lineFeedFrom, unitIn } from '../types/sequences/text/pairs'
 import { asSet, type Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
 import { insertsLine, spaced, trackLines } from './document-write'
@@ -46,7 +45,7 @@ export function richModel(
     const { tools } = type as { readonly tools?: DocumentTools }
     const { length } = plainModel
     const isOpenEnded = (state: unknown): boolean =>
-      !richChanges || length(state) === 0 || !isLineStart(textOf(state), length(state))
+      !richChanges || length(state) === 0 || ![10, 13].includes(unitIn(textOf(state).root, length(state) - 1))
 
     function shown(step: RichChange): RichChange {
       const { marks = {}, ...bare } = step as RichChange & { readonly marks?: Values }
@@ -85,7 +84,7 @@ export function richModel(
           wasOpenEnded ? { delete: 1 } : { insert: '\n' },
         ]
       },
-      repairs: (state, from, to) => tools?.repairsNear(state as RichTextState, from, to).map(shown) ?? [],
+      repairs: (...near) => tools?.repairsNear(...(near as Parameters<DocumentTools['repairsNear']>)).map(shown) ?? [],
       write(given, changes, read) {
         const edit = given as OpenRich
         const wasOpenEnded = isOpenEnded(read())
@@ -109,9 +108,7 @@ export function richModel(
 
 /** Turns overlapping marks by id into one value, or an array of different values. */
 function withoutIds(value: Json): Json {
-  return isPlainObject(value) && /^\d+@/.test(`${Object.keys(value as Values)}`)
-    ? asSet(Object.values(value as Values))
-    : value
+  return /^\d+@/.test(`${Object.keys(Object(value))}`) ? asSet(Object.values(value as Values)) : value
 }
 
 /** Sets a mark, or removes it for null. `isNew` is true for text that the same change inserted. */
@@ -135,7 +132,7 @@ export function writeMarks(
   let inherited: Values | undefined
   for (const step of changes) {
     const end = at + newLength(step)
-    // Neighbouring insertions were written as one.
+    // Neighbouring insertions were written as one, up to the end of a line.
     if ('insert' in step) inherited ??= edit.marksAt(at)
     else if ('retain' in step) inherited = undefined
     const wanted = marksOf(step)
@@ -149,6 +146,7 @@ export function writeMarks(
         isExact = false
       }
     }
+    if (insertsLine(step)) inherited = undefined
     at = end
   }
   return isExact

@@ -68,7 +68,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   }
 
   function moveTo(state: unknown, changes: Changes): void {
-    repairs = repairs.length > 0 ? model.repairs(state, 0, Infinity) : model.repairs(state, ...changedRange(changes))
+    repairs =
+      repairs.length > 0 ? model.repairs(state, 0, Infinity) : model.repairs(state, ...changedRange(changes), base)
     waiting.push(repairs)
     base = state
   }

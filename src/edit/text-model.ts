@@ -17,8 +17,8 @@ export interface TextModel {
   changes(older: unknown, newer: unknown): Changes
   /** Applies the steps. Returns false if the text cannot store them exactly. `read` returns the state with the edits made so far. */
   write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
-  /** @internal Returns steps that editors show on top of a state, though they are not stored. It looks only near a range. */
-  repairs?(state: unknown, from: number, to: number): Changes
+  /** @internal Returns steps that editors show on top of a state, though they are not stored. It looks near a range, and where the marks of `older` differ. */
+  repairs?(state: unknown, from: number, to: number, older?: unknown): Changes
 }
 
 /** Returns the characters of a state. */

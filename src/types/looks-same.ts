@@ -30,6 +30,6 @@ export function showsSameWhole(type: AnyCrdt, a: unknown, b: unknown): boolean {
 
 /** By shape, so that undo does not ship the code of sequences. */
 function lengthOf({ tag }: AnyCrdt, state: unknown): number | undefined {
-  const text = tag === 'text' ? state : /^rich(Text|Document)/.test(tag) ? (state as unknown[])[0] : undefined
+  const text = /^(text$|rich(Text|Document))/.test(tag) && [state].flat()[0]
   return (text as { readonly root?: { readonly visible: number } } | undefined)?.root?.visible
 }

@@ -217,6 +217,12 @@ test('two edits lead to one text in either order, unless both win', () => {
   expect(fc.check(law(true), { numRuns: 1000 }).failed).toBe(true)
 })
 
+/** Two users end the same line, text follows a new line in a marked gap, and a text ends with a carriage return. */
+const sessions = [
+  '[[2,8,[[0,0,10]]],[0,7,[[0,0,0]]]]',
+  '[[0,8,[[0,0,14],[0,0,0]]],[0,8,[[2,1,73],[0,0,0]]],[0,8,[[0,0,10],[1,1,0],[0,0,0]]]]',
+  '[[0,6,[[0,0,0]]],[0,2,[[0,0,0]]],[1,7,[[0,0,0]]],[0,4,[[0,0,0]]]]',
+].map((actions): [never] => [JSON.parse(actions) as never])
 const known = ['bold', 'link', 'block']
 const awkward = [...letters, '😀', '\r\n', '\r']
 test.each([
@@ -246,5 +252,8 @@ test.each([
     for (const editor of editors) expect(editor.units()).toEqual(fresh.units())
   })
   const actions = fc.array(fc.tuple(fc.nat(2), fc.nat(13), draws), { maxLength: 40, size: 'max' })
-  await fc.assert(fc.asyncProperty(actions, session), { numRuns: byDepth(25, 100, 3000) })
+  await fc.assert(fc.asyncProperty(actions, session), {
+    numRuns: sessions.length + byDepth(25, 100, 3000),
+    examples: sessions,
+  })
 })

@@ -70,7 +70,7 @@ export function $shapeOf(node: LexicalNode): Shape {
     case 'listitem':
       return shape('paragraph', { checked: null })
     case 'heading':
-      return shape(type, { tag: null, level: own.tag !== 'h1' && Number(String(own.tag)[1]) })
+      return shape(type, { tag: null, level: own.tag !== 'h1' && Number(`${own.tag}`[1]) })
     case 'code':
       return shape('codeBlock')
     case 'linebreak':
@@ -146,8 +146,11 @@ function idsOf(mark: Json | undefined): Json[] {
 export function $marksOf(node: LexicalNode): Values {
   const type = $typeOf(node)
   const { format, style, mode, detail, ...own } = $propertiesOf(node)
-  const formats = Object.entries(TEXT_TYPE_TO_FORMAT).map(([name, bit]) => [markName(name), !!(Number(format) & bit)])
-  const styles = [...String(style).matchAll(/([a-z-]+)\s*:\s*([^;]+)/g)].map(([, name = '', value]) => {
+  const formats = Object.entries(TEXT_TYPE_TO_FORMAT).map(([name, bit]) => [
+    markName(name),
+    !!((format as number) & bit),
+  ])
+  const styles = [...`${style}`.matchAll(/([a-z-]+)\s*:\s*([^;]+)/g)].map(([, name = '', value]) => {
     return [name.replace(/-(.)/g, (_, letter) => letter.toUpperCase()), value]
   })
   const marks = compact<Values>({ ...Object.fromEntries(formats), textStyle: Object.fromEntries(styles) })

@@ -7,21 +7,15 @@
 // Newer names come from here, so that an old version gets an explanation instead of a missing export.
 import * as lexical from 'lexical'
 import {
-  $createRangeSelection,
-  $getNodeByKey,
   $getSelection,
   $isElementNode,
   $isRangeSelection,
   $isTextNode,
   $setSelection,
   type BaseSelection,
-  CAN_REDO_COMMAND,
-  CAN_UNDO_COMMAND,
   COMMAND_PRIORITY_CRITICAL,
   type LexicalEditor,
   type PointType,
-  REDO_COMMAND,
-  UNDO_COMMAND,
   type UpdateListenerPayload,
 } from 'lexical'
 import { invariant } from '../../core/base/error'
@@ -89,8 +83,8 @@ export function bindLexical(
   )
   const content = lexicalDocument(tag)
   const directions = [
-    ['undo', UNDO_COMMAND, CAN_UNDO_COMMAND],
-    ['redo', REDO_COMMAND, CAN_REDO_COMMAND],
+    ['undo', lexical.UNDO_COMMAND, lexical.CAN_UNDO_COMMAND],
+    ['redo', lexical.REDO_COMMAND, lexical.CAN_REDO_COMMAND],
   ] as const
   const announced: { undo?: boolean; redo?: boolean } = {}
   let overlay: CaretOverlay | undefined
@@ -139,7 +133,7 @@ export function bindLexical(
 
   /** A point that is still right stays, since one position can be several points, such as in and after a link. */
   function $move(point: PointType, position: number): void {
-    const old = $getNodeByKey(point.key)
+    const old = lexical.$getNodeByKey(point.key)
     const size = $isElementNode(old) ? old.getChildrenSize() : (old?.getTextContentSize() ?? 0)
     if (point.key !== 'root' && old?.isAttached() && point.offset <= size && $positionOf(point) === position) return
     const { key, offset, type } = $pointAt(position)
@@ -158,7 +152,7 @@ export function bindLexical(
   }
 
   function $moved(selection: BaseSelection | undefined, { anchor, head }: TextSelection): BaseSelection {
-    const range = $isRangeSelection(selection) ? selection : $createRangeSelection()
+    const range = $isRangeSelection(selection) ? selection : lexical.$createRangeSelection()
     $move(range.anchor, anchor)
     if (anchor === head) range.focus.set(range.anchor.key, range.anchor.offset, range.anchor.type)
     else $move(range.focus, head)

@@ -43,22 +43,22 @@ export function patched(ops: readonly MarkEntry[], name: string, [line, base]: O
   }, base)
 }
 
-/** Returns the merged value of a mark, or undefined if its whole value counts. `ops` ascend by rank. */
-export function mergedValue(ops: readonly MarkEntry[], name: string): Json | undefined {
+/** Returns the merged value of a mark, or `whole` if that counts alone. `ops` ascend by rank. */
+export function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json {
   try {
     const origin = originOf(ops, name)
-    if (!origin[2]) return undefined
+    if (!origin[2]) return whole
     let fields = patched(ops, name, origin)
     const { '': items, parents, href } = Object(fields)
     const list = items ? Object.values(items) : parents?.['']?.flatMap((key: string) => parents[key] ?? [])
-    if (items) return list.length > 1 ? Object.freeze(list) : list[0]
+    if (items) return list.length > 1 ? Object.freeze(list) : (list[0] ?? null)
     if (name === 'link' && valuesEqual({ href }, fields)) return href
     if (name !== 'block') return fields ?? null
     fields = withField(fields, ['parents'], Object.freeze(list))
-    return valuesEqual(paragraph, fields) ? null : fields
+    return valuesEqual(paragraph, fields) ? null : (fields ?? null)
   } catch {
     // Any client can store any operation.
-    return undefined
+    return whole
   }
 }
 

@@ -42,10 +42,7 @@ export function marksFrom(ops: readonly MarkEntry[]): Marks {
     else if (name.includes(separator)) patchedNames.add(name.split(separator)[0] as string)
     else values.set(name, value)
   }
-  for (const name of patchedNames) {
-    const merged = mergedValue(sorted, name)
-    if (merged !== undefined) values.set(name, merged)
-  }
+  for (const name of patchedNames) values.set(name, mergedValue(sorted, name, values.get(name) ?? null))
   for (const [name, set] of sets) values.set(name, marksOf(set))
   return marksOf(values)
 }

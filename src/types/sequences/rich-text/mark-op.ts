@@ -118,11 +118,13 @@ export function compareRanks(a: DotEntry<unknown>, b: DotEntry<unknown>): number
 
 /** The operations of a state, in no order. */
 export function opsOf(state: MarkState): DotEntry<MarkOp>[] {
-  const ops: DotEntry<MarkOp>[] = []
-  champEach(state, entries => {
-    for (const entry of entries) if (isLive(entry)) ops.push(entry)
-  })
-  return ops
+  return entriesIn(state).filter(isLive)
+}
+
+function entriesIn(state: MarkState): MarkEntry[] {
+  const all: MarkEntry[] = []
+  champEach(state, entries => void all.push(...entries))
+  return all
 }
 
 /** Returns the operation with a dot, given as text. */
@@ -140,10 +142,10 @@ export function opNamed(winners: readonly MarkEntry[], name: string): MarkOp | u
   return winners.find(({ value: op }) => op?.name === name && op.value)?.value
 }
 
-/** How an operation is written: marks; those that bring back another one; the same two for unmarks; ends of marks. */
-const shapes = { mark: 0, markOf: 1, unmark: 2, unmarkOf: 3, end: 4 } as const
-/** How an anchor is written. */
-const edges = { none: 0, before: 1, after: 2 } as const
+// The shapes of operations. One that restores a mark or an unmark has the next higher number.
+const markShape = 0
+const unmarkShape = 2
+const endShape = 4
 
 /** How the name of an operation is written, and whether it overlaps. */
 export interface NameCodec {
@@ -185,10 +187,7 @@ export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal
     edit: () => null,
     // The dot is the key, so it is written once.
     write(writer, state) {
-      const entries: DotEntry<MarkOp>[] = []
-      champEach(state, found => void entries.push(...found))
-      entries.sort(compareDots)
-      writer.dots(entries, true, writeOp)
+      writer.dots(entriesIn(state).sort(compareDots), true, writeOp)
     },
     read(reader) {
       const entries = readDotFun(reader, true, () => readMark(reader, names))
@@ -203,12 +202,12 @@ export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal
 function writeMark(writer: Writer, op: MarkOp, names: NameCodec): void {
   const { value, of } = op
   const isEnd = value === null && op.overlaps
-  const shape = isEnd ? shapes.end : (value === null ? shapes.unmark : shapes.mark) + (of === null ? 0 : 1)
+  const shape = isEnd ? endShape : (value === null ? unmarkShape : markShape) + (of === null ? 0 : 1)
   writer.beginTuple()
   names.write(writer, op)
   writer.uint(shape)
   if (of !== null) writeDot(writer, of)
-  if (shape !== shapes.end) for (const anchor of [op.start, op.end]) writeAnchor(writer, anchor)
+  if (shape !== endShape) for (const anchor of [op.start, op.end]) writeAnchor(writer, anchor)
   if (value !== null) writer.value(value)
   writer.end()
 }
@@ -217,27 +216,27 @@ function readMark(reader: Reader, names: NameCodec): MarkOp {
   return reader.tuple(() => {
     const [name, overlaps] = names.read(reader)
     const shape = reader.uint()
-    if (shape > shapes.end || (overlaps ? shape === shapes.unmark || shape === shapes.unmarkOf : shape === shapes.end))
+    if (shape > endShape || (overlaps ? shape === unmarkShape || shape === unmarkShape + 1 : shape === endShape))
       reader.refuse(`an operation that is valid for ${name}`, shape)
-    const of = shape === shapes.mark || shape === shapes.unmark ? null : readDot(reader)
-    if (shape === shapes.end) return markOp(name, null, null, null, of, true)
+    const of = shape === markShape || shape === unmarkShape ? null : readDot(reader)
+    if (shape === endShape) return markOp(name, null, null, null, of, true)
     const start = readAnchor(reader)
     const end = readAnchor(reader)
-    if (shape >= shapes.unmark) return markOp(name, null, start, end, of)
+    if (shape >= unmarkShape) return markOp(name, null, start, end, of)
     const value = reader.value() as Json
     return value === null ? reader.refuse('the value of a mark', null) : markOp(name, value, start, end, of, overlaps)
   })
 }
 
 function writeAnchor(writer: Writer, anchor: Anchor | null): void {
-  writer.uint(anchor === null ? edges.none : anchor.isAfter ? edges.after : edges.before)
+  writer.uint(anchor === null ? 0 : 1 + Number(anchor.isAfter))
   if (anchor !== null) writeDot(writer, anchor)
 }
 
 function readAnchor(reader: Reader): Anchor | null {
   const edge = reader.uint()
-  if (edge > edges.after) reader.refuse('an anchor', edge)
-  return edge === edges.none ? null : anchorAt(readDot(reader), edge === edges.after)
+  if (edge > 2) reader.refuse('an anchor', edge)
+  return edge === 0 ? null : anchorAt(readDot(reader), edge === 2)
 }
 
 function writeDot(writer: Writer, { id, counter }: Dot): void {

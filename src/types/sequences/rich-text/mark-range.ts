@@ -21,13 +21,13 @@ export interface MarkRange {
 
 /** The range of the elements that show at indices `from … to - 1`, at least one. O(log n). */
 export function rangeOf(state: TextState, from: number, to: number, rule: MarkRule, isUnmark: boolean): MarkRange {
-  const { visible } = state.root
   const isSticky = rule.grows === 'none' || rule.overlaps === true
-  const next = (): Anchor | null => (to < visible ? anchorAt(dotAtIndex(state, to), false) : null)
-  if (!isSticky) return { start: anchorAt(dotAtIndex(state, from), false), end: next() }
-  if (!isUnmark)
-    return { start: anchorAt(dotAtIndex(state, from), false), end: anchorAt(dotAtIndex(state, to - 1), true) }
-  return { start: from > 0 ? anchorAt(dotAtIndex(state, from - 1), true) : null, end: next() }
+  const beside = (index: number, isAfter: boolean): Anchor | null =>
+    index >= 0 && index < state.root.visible ? anchorAt(dotAtIndex(state, index), isAfter) : null
+  return {
+    start: isSticky && isUnmark ? beside(from - 1, true) : beside(from, false),
+    end: isSticky && !isUnmark ? beside(to - 1, true) : beside(to, false),
+  }
 }
 
 /** An element by its place in the Fugue tree. */

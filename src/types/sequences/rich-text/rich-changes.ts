@@ -77,7 +77,7 @@ export function richChanges(older: RichTextState, newer: RichTextState): readonl
 }
 
 /** Returns the ranges of the newer text where retained units may have other marks, ascending by start. */
-function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
+export function restyledRanges(older: RichTextState, newer: RichTextState): readonly Range[] {
   // An operation that both have differs if it is pending in just one.
   const [was, is] = [layoutOf(older).pending, layoutOf(newer).pending]
   const waiting = was === is ? [] : [...unsharedItems(was, is), ...unsharedItems(is, was)]
@@ -90,15 +90,15 @@ function restyledRanges(older: RichTextState, newer: RichTextState): readonly Ra
   })
   const ranges: Range[] = []
   for (const entry of differing) {
-    if (entry === undefined) continue
-    const range = rangeIn(newer[0], entry)
-    if (range !== undefined) ranges.push(range)
-    else if (rangeIn(older[0], entry) !== undefined) return everywhere
+    const range = entry && rangeIn(newer[0], entry)
+    if (range) ranges.push(range)
+    else if (entry && rangeIn(older[0], entry)) return everywhere
   }
   return ranges.sort((a, b) => a[0] - b[0])
 }
 
-function rangeIn(text: TextState, { value }: MarkEntry): Range | undefined {
+/** Returns the indices that an operation covers; undefined if the text lacks one of its anchors. */
+export function rangeIn(text: TextState, { value }: MarkEntry): Range | undefined {
   const { start, end } = value as MarkOp
   const from = start === null ? 0 : indexOfAnchor(text, start)
   const to = end === null ? Infinity : indexOfAnchor(text, end)

@@ -13,9 +13,9 @@ import { countLeading } from '../../../core/collections/search'
 import { compactSequence } from '../compact'
 import { isSettled } from '../settled'
 import { contestsOf } from './mark-layout'
-import { indexOfAnchor } from './mark-lookup'
 import { deletedName, endedBy, type MarkEntry, type MarkOp, type MarkState, opAt, opsOf, separator } from './mark-op'
 import { indexMarks, placesOfMarks } from './mark-walk'
+import { rangeIn } from './rich-changes'
 import type { RichTextState } from './rich-state'
 
 /** The state without what goes; the same reference when nothing does. O(n + m log m) for m operations. */
@@ -41,9 +41,8 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext): Mar
       for (const op of idleOps(places, ops, isStable, contests.has(name + separator))) gone.push(op)
   // Nobody can type into a deleted line any more.
   for (const entry of contests.get(deletedName) ?? []) {
-    const { start, end } = entry.value as MarkOp
-    if (isStable(entry) && end && indexOfAnchor(text, end) === (start ? indexOfAnchor(text, start) : 0))
-      gone.push(entry)
+    const range = rangeIn(text, entry)
+    if (isStable(entry) && range && range[0] === range[1]) gone.push(entry)
   }
   return gone.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
 }

@@ -16,9 +16,10 @@ import { wellFormed } from '../text/unicode'
 import { markedGap } from './mark-gap'
 import { opsLabelled } from './mark-labels'
 import { layoutOf } from './mark-layout'
-import { formatsIn, indexOfAnchor, marksAt, marksFrom, valueIn, winnersOf } from './mark-lookup'
+import { formatsIn, marksAt, marksFrom, valueIn, winnersOf } from './mark-lookup'
 import { labelDot, labelOf, type MarkEntry, type MarkOp, markOp, type Rule } from './mark-op'
 import { rangeOf } from './mark-range'
+import { rangeIn } from './rich-changes'
 import { type RichKind, type RichTextState, ruleFor, textScope, writeOp } from './rich-state'
 
 /** The marks of inserted text, by name. Null means no mark. */
@@ -61,14 +62,7 @@ export interface OpenRich extends RichTextEdit {
 
 /** The mutators in a scope. */
 export function richEdit(scope: Scope<RichTextState>, kind: RichKind): RichTextEdit {
-  const plain = textEdit(textScope(scope, kind))
-  const open: { readonly __proto__: RichTextEdit } & Pick<OpenRich, 'scope' | 'kind' | 'plain'> = {
-    __proto__: methods,
-    scope,
-    kind,
-    plain,
-  }
-  return open as unknown as RichTextEdit
+  return { __proto__: methods, scope, kind, plain: textEdit(textScope(scope, kind)) } as unknown as RichTextEdit
 }
 
 const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRich> = {
@@ -78,7 +72,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
   insert(index, text, marks) {
     const { scope, kind } = this
     const wanted = marks === undefined ? undefined : checkMarks(kind, marks)
-    const at = isInside(index, this.length) ? pairStart(scope.peek()[0], index) : index
+    const at = wholeIndex(scope, index)
     const gap = typeof text === 'string' && text !== '' ? markedGap(scope, at) : undefined
     if (gap?.isBlocked === true) insertAfter(this, gap.edge, wellFormed(text))
     else this.plain.insert(at, text)
@@ -91,7 +85,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
   replace(index, count, text, marks) {
     if (typeof text !== 'string') throw wrong('replace', 'a string', text)
     if (marks !== undefined) checkMarks(this.kind, marks)
-    const at = isInside(index, this.length) ? pairStart(this.scope.peek()[0], index) : index
+    const at = wholeIndex(this.scope, index)
     this.plain.delete(index, count)
     this.insert(at, text, marks)
   },
@@ -145,11 +139,12 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
       start < end && writeRange(scope, [start, end], { overlaps: true }, name, value, like ? labelDot(like) : null)
     if (present.size === 0 && !kind.rules[name]?.overlaps) return false
     for (const entry of present) {
-      const { start, end, value } = entry.value as MarkOp
+      const { value } = entry.value as MarkOp
       if (values.some(other => valuesEqual(value, other))) continue
+      const [start, end] = rangeIn(state[0], entry) as readonly [number, number]
       endMark(scope, entry)
-      write(start ? (indexOfAnchor(state[0], start) as number) : 0, from, value, entry)
-      write(to, end ? (indexOfAnchor(state[0], end) as number) : this.length, value, entry)
+      write(start, from, value, entry)
+      write(to, Math.min(end, this.length), value, entry)
     }
     for (const value of checkValue(values) as Json[]) {
       const isEqual = (entry: MarkEntry): boolean => isNamed(entry) && valuesEqual(value, entry.value?.value)
@@ -233,8 +228,10 @@ function checkRange(scope: Scope<RichTextState>, what: string, from: number, to:
   return [whole.from, whole.to]
 }
 
-function isInside(index: number, length: number): boolean {
-  return Number.isInteger(index) && index > 0 && index < length
+/** Moves a valid index out of a surrogate pair. */
+function wholeIndex(scope: Scope<RichTextState>, index: number): number {
+  const [text] = scope.peek()
+  return Number.isInteger(index) && index > 0 && index < text.root.visible ? pairStart(text, index) : index
 }
 
 function wrong(what: string, expected: string, got: unknown): InvariantError {

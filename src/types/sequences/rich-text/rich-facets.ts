@@ -37,10 +37,7 @@ export function reconcileRich(
   const isValue = isPlainObject(next)
   const { text, spans } = (isValue ? readStruct(next, new Set(['text', 'spans'])) : {}) as Partial<RichValue>
   const plain = typeof next === 'string' ? next : isValue && (spans === undefined || spans === now.spans) ? text : null
-  if (typeof plain === 'string') {
-    reconcileText(textScope(scope, kind), plain)
-    return
-  }
+  if (typeof plain === 'string') return void reconcileText(textScope(scope, kind), plain)
   const given = isValue ? spans : next
   if (!Array.isArray(given)) refuse('a string, an array of spans { text, marks }, or a rich text value', given)
   const wanted: RichSpan[] = []
@@ -121,9 +118,8 @@ function reconcileSets(
 /** Leaves out marks that are there under another id: ids of marks that others made, or that were made anew, cannot be had. */
 function dropTwins(ours: Map<string, Overlapping>, theirs: Map<string, Overlapping>): void {
   for (const [id, next] of theirs) {
-    if (ours.has(id)) continue
-    const twin = [...ours].find(([known, now]) => !theirs.has(known) && valuesEqual(now, next))
-    if (twin === undefined) continue
+    const twin = !ours.has(id) && [...ours].find(([known, now]) => !theirs.has(known) && valuesEqual(now, next))
+    if (!twin) continue
     ours.delete(twin[0])
     theirs.delete(id)
   }

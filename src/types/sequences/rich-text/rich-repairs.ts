@@ -8,7 +8,7 @@ import { dotAtIndex } from '../span-tree'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import { type Format, formatsIn, indexOfAnchor, marksAt, marksFrom } from './mark-lookup'
 import { type Anchor, deletedName, opNamed, standInName } from './mark-op'
-import type { RichChange } from './rich-changes'
+import { type RichChange, restyledRanges } from './rich-changes'
 import type { RichTextState } from './rich-state'
 
 /** A step that may insert a line feed with a given id, right after a deleted one. */
@@ -19,9 +19,12 @@ export function formatsNear(state: RichTextState, from: number, to: number): rea
   return formatsIn(state, Math.max(from - 1, 0), Math.min(to + 1, state[0].root.visible))
 }
 
-/** Returns the repairs near a range, as steps over the stored text. */
-export function repairsNear(state: RichTextState, start: number, end: number): readonly Repair[] {
+/** Returns the repairs, as steps over the stored text. `older` needed none, and its text differs only from `first` to `last`. */
+export function repairsNear(state: RichTextState, first: number, last: number, older = state): readonly Repair[] {
   const [text] = state
+  const ranges = restyledRanges(older, state)
+  const start = Math.min(first, ranges[0]?.[0] ?? first)
+  const end = ranges.reduce((most, range) => Math.max(most, range[1]), last)
   const repairs: Repair[] = []
   let at = 0
   const push = (index: number, step: Repair): void => {
@@ -42,6 +45,8 @@ export function repairsNear(state: RichTextState, start: number, end: number): r
   for (const { from, to, winners } of formatsNear(state, start, end)) {
     const deleted = opNamed(winners, deletedName)
     const line = opNamed(winners, standInName)?.value
+    // A stand-in that arrives may have its double anywhere after it.
+    if (line && to > start && to <= end && end < text.root.visible) return repairsNear(state, start, Infinity)
     // Text that was typed into a deleted line keeps that line, even if the lines around it were joined.
     if (deleted) {
       restore(deleted.start, from, marksAt(state, lineFeedFrom(text, to, 1)).block)

@@ -91,9 +91,8 @@ function withTexts(parts: readonly Part[], [text]: RichTextState, start: number)
 }
 
 function built(state: RichTextState): SpanTree {
-  const { visible } = state[0].root
   const parts: Part[] = []
-  for (const { from, to, winners } of formatsIn(state, 0, visible))
+  for (const { from, to, winners } of formatsIn(state, 0, state[0].root.visible))
     append(parts, { length: to - from, marks: marksFrom(winners) })
   return bTree(lengths, withTexts(parts, state, 0))
 }

@@ -26,12 +26,11 @@ export function ruleFor({ rules, isOpen }: RichKind, name: string): Rule | undef
   return rules[name] ?? (isOpen && isMarkName(name) ? {} : undefined)
 }
 
-/** The kind with a rule for every name that some states use. */
-export function withNamesOf(kind: RichKind, ...states: readonly RichTextState[]): RichKind {
+/** The kind with a rule for every name that a state uses. */
+export function withNamesOf(kind: RichKind, state: RichTextState): RichKind {
   if (!kind.isOpen) return kind
-  const rules: Record<string, Rule> = Object.assign(Object.create(null), kind.rules)
-  for (const state of states)
-    for (const { value } of opsOf(state[1])) if (value) rules[value.name] ??= { overlaps: value.overlaps }
+  const rules = { __proto__: null, ...kind.rules } as unknown as Record<string, Rule>
+  for (const { value } of opsOf(state[1])) if (value) rules[value.name] ??= { overlaps: value.overlaps }
   return { ...kind, rules }
 }
 

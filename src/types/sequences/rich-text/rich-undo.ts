@@ -114,7 +114,7 @@ function repeated(entry: MarkEntry, { start, end }: Range): MarkOp {
 }
 
 function cancelled(entry: MarkEntry, { start, end }: Range): MarkOp {
-  return markOp(opOf(entry).name, null, start, end, null, false)
+  return markOp(opOf(entry).name, null, start, end, null)
 }
 
 /** An operation of an earlier text, anchored at letters of the present one, which may be copies; none if they are missing. */

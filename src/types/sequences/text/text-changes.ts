@@ -48,14 +48,13 @@ function stepList(): StepList {
   let inserted = ''
   let deleted = 0
   const flush = (): void => {
-    if (inserted !== '' || deleted > 0) {
-      if (kept > 0) out.push({ retain: kept })
-      if (inserted !== '') out.push({ insert: inserted })
-      if (deleted > 0) out.push({ delete: deleted })
-      kept = 0
-      inserted = ''
-      deleted = 0
-    }
+    if (!inserted && !deleted) return
+    if (kept) out.push({ retain: kept })
+    if (inserted) out.push({ insert: inserted })
+    if (deleted) out.push({ delete: deleted })
+    kept = 0
+    inserted = ''
+    deleted = 0
   }
   return {
     retain(count) {
