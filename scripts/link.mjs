@@ -38,6 +38,9 @@ function programOf(code) {
 /** All that a store needs of these folders shares one file. `core/base` stays apart, since small entry points need only that. */
 const primitives = /^src\/(core\/(collections|clock|codec)|types|replica)\//
 
+/** These entry points work only on a store, so the page has the kernel anyway. */
+const besideStore = /^meldkit\/(document|import)\b/
+
 /**
  * Many small files, which a bundler can move out of the first load one by one, and code that compresses well.
  *
@@ -54,7 +57,10 @@ function forBundlers(program) {
 
   const kernel = reach([open])
   const needsMost = all => [...kernel].filter(statement => all.has(statement)).length > kernel.size / 2
-  const reached = [...roots.values()].map(reach).map(all => (needsMost(all) ? new Set([...all, ...kernel]) : all))
+  const reached = [...roots].map(([name, some]) => {
+    const all = reach(some)
+    return needsMost(all) || besideStore.test(name) ? new Set([...all, ...kernel]) : all
+  })
   const chunks = groupsOf(statements, statement =>
     kernel.has(statement) && primitives.test(statement.source)
       ? 'primitives'

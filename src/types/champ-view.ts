@@ -52,7 +52,7 @@ export function setView<Element extends Scalar, Store>(
   return cachedViews(setFacade, show, count ?? counter<Element, Store>(show))
 }
 
-const cachedView: unique symbol = /* @__PURE__ */ Symbol('view')
+const cachedView: unique symbol = /* @__PURE__ */ Symbol()
 
 /**
  * Makes one facade per map. A root node keeps its first facade in a hidden property: with a subscriber every change makes one, and
@@ -69,7 +69,7 @@ function cachedViews<Key extends Scalar, Store, View>(
     const cached = (map as { [cachedView]?: AnyFacade })[cachedView]
     if (cached?.[source].show === show) return cached as View
     // Another descriptor came first, the map is the empty one that all share, or the application has frozen it.
-    if (cached !== undefined || map.size === 0 || !Object.isExtensible(map)) return remembered(map)
+    if (cached || map.size === 0 || !Object.isExtensible(map)) return remembered(map)
     const view = make(map)
     Object.defineProperty(map, cachedView, { value: view })
     return view
