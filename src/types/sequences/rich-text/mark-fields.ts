@@ -47,8 +47,8 @@ export function patched(ops: readonly MarkEntry[], name: string, [line, base]: O
 export function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json {
   try {
     const origin = originOf(ops, name)
-    if (!origin[2]) return whole
     let fields = patched(ops, name, origin)
+    if (!origin[2] || (origin[0] === undefined && fields === origin[1])) return whole
     const { '': items, parents, href } = Object(fields)
     const list = items ? Object.values(items) : parents?.['']?.flatMap((key: string) => parents[key] ?? [])
     if (items) return list.length > 1 ? Object.freeze(list) : (list[0] ?? null)
