@@ -112,7 +112,8 @@ function checkEditor(name, peers, adapt = () => {}) {
     cpSync(join(root, path), join(cwd, path), { recursive: true })
   adapt(cwd)
   const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', `editors/${name}`]
-  const env = { ...process.env, MELDKIT_TESTS: 'editors' }
+  // Vitest empties a module cache that it finds with other packages, while other stages still use it.
+  const env = { ...process.env, MELDKIT_TESTS: 'editors', MELDKIT_CACHE: undefined }
   const { status } = spawnSync(process.execPath, args, { cwd, env, stdio: 'inherit' })
   report(`the tests of ${name} pass with ${specsOf(peers)[0]}`, status !== 0 && 'See above.')
 }

@@ -16,6 +16,7 @@ export type {
   EditorOptions,
   EditorUpdate,
   LiveOptions,
+  Positions,
   TextHandle,
 } from './adapter'
 export { type Anchor, type AuthoredText, anchorAt, authorsOf, rangeOfAnchor } from './anchors'

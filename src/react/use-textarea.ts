@@ -2,7 +2,9 @@
  * Binds a `textarea` or an `input` that a component renders.
  */
 
-import { useCallback, useInsertionEffect, useRef } from 'react'
+// Newer names come from here, so that an old version gets an explanation instead of a missing export.
+import * as react from 'react'
+import { useCallback, useRef } from 'react'
 import type { EditorBinding, EditorOptions, TextHandle } from '../edit/adapter'
 import { bindTextarea } from '../edit/bindings/textarea'
 import type { CaretRenderer } from '../edit/carets'
@@ -30,7 +32,7 @@ export function useTextarea(handle: TextHandle, options: EditorOptions = {}): (e
   const latest = useRef(options)
   const binding = useRef<EditorBinding | undefined>(undefined)
   // Runs before React calls the ref.
-  useInsertionEffect(() => {
+  react.useInsertionEffect(() => {
     latest.current = options
     binding.current?.setOptions({ user: options.user, readOnly: options.readOnly })
   })

@@ -2,7 +2,7 @@
 // The note of examples/vite/note.tsx: what others type moves the caret along, and does not throw it to the end.
 
 import { StrictMode } from 'react'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Note } from '../../examples/vite/note'
 import { carets } from '../../src/edit/index'
 import { causal, text, weak } from '../../src/index'
@@ -67,6 +67,8 @@ test('user and readOnly change without binding again', async () => {
     expect(state()).toEqual([false, name])
   }
   expect(refs.size).toBe(1)
+  // The code for carets loads late.
+  await vi.dynamicImportSettled()
   await unmount()
   await page.close()
 })

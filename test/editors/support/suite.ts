@@ -1,6 +1,8 @@
 // Declares the browser tests of one editor.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { byDepth } from '../../support/depth'
+import { isFirefox } from './browser'
 import { fuzz, type Scenario, scenarios, seeds } from './scenarios'
 import type { Field } from './schema'
 import { openStage, type Stage } from './stage'
@@ -29,7 +31,8 @@ export function editorSuite(driver: string, fields: readonly [Field, ...Field[]]
   }
 
   for (const [name, run] of Object.entries(scenarios)) scenario(name, run)
-  for (const field of fields)
+  // The fields differ only in code that is the same in every browser.
+  for (const field of isFirefox && byDepth(true, false, false) ? fields.slice(0, 1) : fields)
     for (const seed of seeds)
       scenario(`fuzz ${seed}: random commands on the field ${field} end equal`, room => fuzz(room, seed), field)
   return scenario
