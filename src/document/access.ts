@@ -12,6 +12,7 @@ import { classScope, classState, editAt, fieldOf, partAt } from '../edit/field'
 import { type FieldVersion, stateOfVersion } from '../edit/field-version'
 import { hidingReturns } from '../edit/line-endings'
 import { richModel } from '../edit/rich-model'
+import { trimmed } from '../edit/shown-text'
 import { hasMarks, marksOf } from '../edit/text-model'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
@@ -85,8 +86,7 @@ export function documentIn(
   function writeIn(edit: object, { inline, structure }: Difference): void {
     const read = (): unknown => partAt(field, classScope(edit).read(), path)[1]
     const write = (changes: Changes): void => {
-      const steps = changes.filter(step => newLength(step) + oldLength(step) > 0)
-      steps.length = steps.findLastIndex(step => !('retain' in step) || step.marks) + 1
+      const steps = trimmed(changes)
       const isExact = steps.length === 0 || model.write(editAt(field, edit, path) as TextEdit, steps, read)
       invariant(isExact, 'argument', () => {
         return `${name}: cannot store this content. Use a richDocument, well-formed text and JSON values.`

@@ -164,7 +164,7 @@ function inverted(repairs: Changes): Changes {
 }
 
 /** Leaves out empty steps, and retains at the end that change nothing. */
-function trimmed(changes: Changes): Changes {
+export function trimmed(changes: Changes): Changes {
   const steps = changes.filter(step => oldLength(step) + newLength(step) > 0)
   return steps.slice(0, steps.findLastIndex(step => !('retain' in step) || step.marks) + 1)
 }
