@@ -70,7 +70,9 @@ export function fieldsOf(name: string, value: Fields): Fields {
   if (!Array.isArray(parents) || parents.length > parentsMax) return value ?? paragraph
   // A key survives wrapping and indenting: items count from the inside, and the rest from the outside.
   const kinds = parents.map((parent, i) =>
-    parent?.id ? `${textOf(parents[i - 1]?.id)}#${textOf(parent.id)}` : textOf(parent?.type).replace(/.+List$/, 'List'),
+    parent?.id
+      ? `${textOf(parents[i - 1]?.id)}#${textOf(parent.id)}`
+      : textOf(parent?.type).replace(/^.+List$/, 'List'),
   )
   const keys = kinds.map(
     (kind, i) =>
