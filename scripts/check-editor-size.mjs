@@ -5,16 +5,17 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
 
-/** A budget is the most bytes that a binding may add to the first load. The goals are 3,000 for the textarea and 6,000 for the others. */
-const bindings = {
-  textarea: { type: 'text', budget: 7_550 },
-  codemirror: { type: 'text', budget: 8_650 },
-  monaco: { type: 'text', budget: 8_900 },
-  quill: { type: 'richDocument', budget: 16_600 },
-  prosemirror: { type: 'richDocument', budget: 19_150 },
-  tiptap: { type: 'richDocument', budget: 19_300 },
-  lexical: { type: 'richDocument', budget: 20_660 },
-}
+/** The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for the textarea and 6,000 for the others. */
+const budgets = [
+  ['textarea', 'text', 7_550, 10_800],
+  ['codemirror', 'text', 8_650, 10_700],
+  ['monaco', 'text', 8_900, 11_000],
+  ['quill', 'richDocument', 16_200, 18_800],
+  ['prosemirror', 'richDocument', 18_750, 21_400],
+  ['tiptap', 'richDocument', 18_950, 21_550],
+  ['lexical', 'richDocument', 20_300, 22_850],
+  ['lexical', 'text', 21_000, 22_850],
+]
 
 const withoutLazyCode = {
   name: 'without-lazy-code',
@@ -52,11 +53,13 @@ async function addedBy(name, type, plugins) {
 }
 
 const table = {}
-for (const [name, { type, budget }] of Object.entries(bindings)) {
-  const bytes = await addedBy(name, type, [withoutLazyCode])
-  table[name] = { 'first load': bytes, budget, all: await addedBy(name, type, []) }
-  if (bytes <= budget) continue
-  console.error(`check:size: the ${name} binding adds ${bytes} bytes, and may add ${budget}.`)
+for (const [name, type, budget, budgetOfAll] of budgets) {
+  const [first, all] = [await addedBy(name, type, [withoutLazyCode]), await addedBy(name, type, [])]
+  table[`${name} on ${type}`] = { 'first load': first, budget, all, 'budget of all': budgetOfAll }
+  if (first <= budget && all <= budgetOfAll) continue
+  console.error(
+    `check:size: ${name} on a ${type} adds ${first} and ${all} bytes, and may add ${budget} and ${budgetOfAll}.`,
+  )
   process.exitCode = 1
 }
 console.table(table)

@@ -12,9 +12,9 @@ import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-e
 import type { DocumentTools } from '../types/sequences/rich-text/rich-lines'
 import type { Repair } from '../types/sequences/rich-text/rich-repairs'
 import { lineFeedFrom, unitIn } from '../types/sequences/text/pairs'
+import type { TextEdit } from '../types/sequences/text/text'
 import { asSet, type Values } from './blocks'
 import { type Changes, newLength, oldLength, total } from './changes'
-import { insertsLine, spaced, trackLines } from './document-write'
 import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
 /**
@@ -63,13 +63,13 @@ export function richModel(
           return replaceMark(edit, from, to, name, value)
         tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
       }
-      const run = (): boolean => {
-        const isExact = plainModel.write(tools ? spaced(tools, edit, changes) : edit, changes, read)
+      const run = (text: TextEdit): boolean => {
+        const isExact = plainModel.write(text, changes, read)
         return richChanges
           ? writeMarks(edit, changes, isSupported, setMark) && isExact
           : isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
       }
-      return tools ? trackLines(tools, edit, changes, run) : run()
+      return tools ? tools.trackLines(edit, changes, run) : run(edit)
     }
 
     return {
@@ -104,6 +104,10 @@ export function richModel(
       },
     }
   }
+}
+
+function insertsLine(step: RichChange): boolean {
+  return 'insert' in step && step.insert.includes('\n')
 }
 
 /** Turns overlapping marks by id into one value, or an array of different values. */

@@ -2,6 +2,9 @@
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { dotText } from '../../src/core/clock/dot'
+import { champUpdate } from '../../src/core/collections/champ'
+import { deletedName, type MarkEntry, opsOf, standInName } from '../../src/types/sequences/rich-text/mark-op'
 import type { DocumentTools } from '../../src/types/sequences/rich-text/rich-lines'
 import { isDeep } from '../support/depth'
 import { drivers } from './editors'
@@ -34,8 +37,30 @@ describe.each(isDeep ? editors.slice(0, 3) : [])('%s, where the type lets commen
 
 const [format, attributes, text] = Object.keys(laws) as [Law, Law, Law]
 
-const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][] = [
-  ['a split or joined line gets a new id', format, () => ({ originAt: () => ['other', undefined] })],
+type Broken = (tools: DocumentTools) => Partial<DocumentTools>
+
+/** Writes the hidden operations of a name under another one, which no reader knows. */
+const without =
+  (name: string): Broken =>
+  ({ trackLines }) => ({
+    trackLines(edit, changes, write) {
+      const renamed = (entries: readonly MarkEntry[] = []) =>
+        entries.map(entry =>
+          entry.value?.name === name ? { ...entry, value: { ...entry.value, name: '\x1fx' } } : entry,
+        )
+      const emit: typeof edit.scope.emit = ([text, marks], next) => {
+        const keys = opsOf(marks).map(entry => dotText(entry))
+        edit.scope.emit([text, keys.reduce((all, key) => champUpdate(all, key, renamed), marks)], next)
+      }
+      const scope = new Proxy(edit.scope, {
+        get: (own, key) => (key === 'emit' ? emit : (Reflect.get(own, key).bind?.(own) ?? Reflect.get(own, key))),
+      })
+      return trackLines(Object.create(edit, { scope: { value: scope } }), changes, write)
+    },
+  })
+
+const mutants: [string, Law, Broken][] = [
+  ['a split or joined line gets a new id', format, without('\x1fblock')],
   [
     'a mark is written as a whole',
     attributes,
@@ -52,9 +77,13 @@ const mutants: [string, Law, (tools: DocumentTools) => Partial<DocumentTools>][]
         mergeMark(edit, from, to, name, value, merging === 'set' ? undefined : merging),
     }),
   ],
-  ['a line feed that two users store counts twice', attributes, () => ({ writeTight() {} })],
-  ['a deleted line leaves no mark', text, () => ({ markDeleted() {} })],
-  ['a new line has no spacer', text, () => ({ insertLines: (edit, at, lines) => edit.insert(at, lines) })],
+  ['a line feed that two users store counts twice', attributes, without(standInName)],
+  ['a deleted line leaves no mark', text, without(deletedName)],
+  [
+    'a new line has no spacer',
+    text,
+    ({ trackLines }) => ({ trackLines: (edit, changes, write) => trackLines(edit, changes, () => write(edit)) }),
+  ],
 ]
 
 test.runIf(isDeep).each(mutants)('the laws notice if %s', async (_, law, broken) => {

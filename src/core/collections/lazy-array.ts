@@ -70,8 +70,8 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
   },
   has(items, key) {
     const { source } = this
-    const index = source === null || typeof key === 'symbol' ? -1 : indexOf(key)
-    return index < 0 || source === null ? Reflect.has(items, key) : index < source.length
+    const index = typeof key === 'string' ? indexOf(key) : -1
+    return source !== null && index >= 0 ? index < source.length : key in items
   },
   ownKeys(items) {
     return Reflect.ownKeys(this.full(items))
@@ -129,7 +129,7 @@ const partial: Readonly<Record<PropertyKey, Method>> = {
     const at = position(this, index)
     return at >= 0 && at < this.length ? this.at(at) : undefined
   },
-  slice(start = 0, end = Number.POSITIVE_INFINITY) {
+  slice(start = 0, end = Infinity) {
     const part: Items = []
     const to = Math.min(position(this, end), this.length)
     for (let i = Math.max(position(this, start), 0); i < to; i++) part.push(this.at(i))
@@ -203,13 +203,5 @@ function iterator({ length }: Reading, valueAt: (index: number) => unknown): unk
 
 /** The index that a property name means, or -1. */
 function indexOf(key: string): number {
-  const { length } = key
-  if (length > 1 && key.charCodeAt(0) === 48) return -1
-  let index = length === 0 ? -1 : 0
-  for (let i = 0; i < length; i++) {
-    const digit = key.charCodeAt(i) - 48
-    if (digit < 0 || digit > 9) return -1
-    index = index * 10 + digit
-  }
-  return index
+  return /^(0|[1-9]\d*)$/.test(key) ? Number(key) : -1
 }

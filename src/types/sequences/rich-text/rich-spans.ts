@@ -2,15 +2,10 @@
  * The spans of a rich text. They are kept in a tree, so that a version replaces only those that its changes touch.
  */
 import { type Json, valuesEqual } from '../../../core/codec/value'
-import {
-  type BTree,
-  type BTreeNode,
-  bTree,
-  bTreeGet,
-  bTreeSplice,
-  type Measure,
-} from '../../../core/collections/b-tree'
-import { bTreeItems, bTreeSearch } from '../../../core/collections/b-tree-search'
+import { type BTree, type BTreeNode, bTree, bTreeGet, type Measure, treeOf } from '../../../core/collections/b-tree'
+import { rootOf } from '../../../core/collections/b-tree-node'
+import { bTreeSearch, type Found } from '../../../core/collections/b-tree-search'
+import { spliceNode } from '../../../core/collections/b-tree-splice'
 import { lazyArray } from '../../../core/collections/lazy-array'
 import { textBetween } from '../text/text-value'
 import { formatsIn, type Marks, marksFrom, marksOf, noMarks } from './mark-lookup'
@@ -103,7 +98,7 @@ function patched(old: SpanTree, changes: readonly RichChange[], state: RichTextS
   /** The old span that has a unit, with its index and its start. Behind the text, the end. */
   const find = (unit: number): { readonly index: number; readonly before: number; readonly item?: RichSpan } =>
     bTreeSearch(old, length => length > unit) ?? { index: count, before: sum }
-  let tree = old
+  let { root } = old
   // The offset in the old text.
   let at = 0
   for (let i = 0; i < changes.length; ) {
@@ -114,12 +109,9 @@ function patched(old: SpanTree, changes: readonly RichChange[], state: RichTextS
     const first = find(start - 1)
     const parts: Part[] = []
     const keep = (end: number, changed?: Marks): void => {
-      const { index, before } = find(at)
-      let next = before
-      for (const span of bTreeItems(old, index)) {
-        if (at >= end) break
-        next += span.text.length
-        const length = Math.min(next, end) - at
+      while (at < end) {
+        const { before, item: span } = find(at) as Found<RichSpan, number>
+        const length = Math.min(before + span.text.length, end) - at
         const marks = changed ? marksOf(new Map(Object.entries({ ...span.marks, ...changed }))) : span.marks
         append(parts, { length, marks, span: !changed && length === span.text.length ? span : undefined })
         at += length
@@ -138,15 +130,12 @@ function patched(old: SpanTree, changes: readonly RichChange[], state: RichTextS
     const [end, last] = [at, find(at)]
     keep(last.before + (last.item?.text.length ?? 0))
     at = end
-    const spans = withTexts(parts, state, first.before + tree.root.sum - sum)
-    tree = bTreeSplice(
-      tree,
-      first.index + tree.root.count - count,
-      Math.min(last.index + 1, count) - first.index,
-      spans,
-    )
+    const spans = withTexts(parts, state, first.before + root.sum - sum)
+    const dropped = Math.min(last.index + 1, count) - first.index
+    // The shortcut of `bTreeSplice` for one leaf would add bytes, and save little beside the copy of the array.
+    root = rootOf(lengths, spliceNode(lengths, root, first.index + root.count - count, dropped, spans, null), null)
   }
-  return tree
+  return root === old.root ? old : treeOf(lengths, root)
 }
 
 /** The length of a retain that changes no marks, else 0. */
