@@ -101,7 +101,9 @@ export function spares(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[rea
     { weight: 5, arbitrary: fc.record({ kind: fc.constant('merge' as const), at, from: fc.nat(2) }) },
   )
   return fc.property(fc.array(step, { minLength: 1, maxLength: 25, size: 'max' }), steps => {
-    const users = ['bob', 'alice', 'carol'].map(id => ({ replica: replica(type, id), history: undoHistory(type) }))
+    const users = ['bob', 'alice', 'carol'].map(
+      (id): User => ({ replica: replica(type, id), history: undoHistory(type), revived: new Set() }),
+    )
     for (const one of steps) {
       const user = users[one.at]!
       if (one.kind === 'merge') user.replica = merge(type, user.replica, users[one.from]!.replica)
@@ -113,7 +115,9 @@ export function spares(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[rea
         user.replica = next
       } else if (one.kind === 'there and back') {
         const before = sorted(plain(fixture, user.replica))
-        if (crossing(fixture, verbs, user, 'undo') && crossing(fixture, verbs, user, 'redo'))
+        // A redo passes over an undo that had no visible effect.
+        const isUndone = crossing(fixture, verbs, user, 'undo') && sorted(plain(fixture, user.replica)) !== before
+        if (isUndone && crossing(fixture, verbs, user, 'redo'))
           same(sorted(plain(fixture, user.replica)), before, 'view after undo and redo')
       } else crossing(fixture, verbs, user, one.kind)
     }
@@ -184,6 +188,8 @@ export function settles(counter: PnCounter, verbs: UndoVerbs): fc.IProperty<[rea
 interface User {
   replica: Replica<AnyCrdt>
   history: UndoHistory<AnyCrdt>
+  /** The writes of others that this user had deleted and brought back. Texts and lists keep their dots, and a redo deletes them again. */
+  readonly revived: Set<string>
 }
 
 function crossing(fixture: AnyFixture, verbs: UndoVerbs, user: User, kind: 'undo' | 'redo'): boolean {
@@ -191,7 +197,8 @@ function crossing(fixture: AnyFixture, verbs: UndoVerbs, user: User, kind: 'undo
   const others = remoteWrites(type, user.replica)
   const done = verbs[kind](type, user.replica, user.history)
   const left = new Set(remoteWrites(type, done.replica))
-  const gone = others.filter(write => !left.has(write))
+  const gone = others.filter(write => !left.has(write) && !(kind === 'redo' && user.revived.has(write)))
+  for (const write of left) if (!others.includes(write)) user.revived.add(write)
   if (gone.length > 0) throw new Error(`${kind} by ${user.replica.id} removes ${gone.join(', ')}`)
   same(hex(type, merge(type, user.replica, done.delta)), hex(type, done.replica), `the effect of the delta of ${kind}`)
   user.replica = done.replica
