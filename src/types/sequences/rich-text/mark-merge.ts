@@ -63,9 +63,13 @@ export function mergeMark(
 
   /** Returns false if patches cannot express the value. */
   function writePatches(range: MarkRange, at: number): boolean {
-    const [known, base = fieldsOf(name, value), hasNote] = adopted ?? originOf(winnersAt(at), name)
+    const winners = winnersAt(at)
+    const [known, base = fieldsOf(name, value), hasNote] = adopted ?? originOf(winners, name)
     const line = isBlock ? (known ?? lineId(text, at)) : ''
     const origin = [line, (isSet && !hasNote ? asFields(base) : base) as Json] as const
+    // Reading after a write would update the layout, so all reads come first.
+    const [ofLine, ofContainer] = isBlock ? [reach(line), reach('')] : [range, range]
+    const shown = patched(winners, name, origin)
     write(range, [origin[1], labelOf(write(range, value, [name]))], [name, line])
     if (adopted) write(range, line, ['', name])
     const patch = (was: Fields, now: Fields, ...path: string[]): void => {
@@ -79,9 +83,9 @@ export function mergeMark(
       ]
       if (groups.test(path.join('\n')))
         for (const key in { ...older, ...newer }) patch(older[key], newer[key], ...path, key)
-      else write(isBlock ? reach(target) : range, now === undefined ? [] : [now], [name, target, ...path])
+      else write(target ? ofLine : ofContainer, now === undefined ? [] : [now], [name, target, ...path])
     }
-    patch(patched(winnersAt(at), name, origin), wanted)
+    patch(shown, wanted)
     return isSet || valuesEqual(shownAt(at), value)
   }
 
