@@ -42,7 +42,9 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     row.children = row.children.map(cell => {
       const { colspan: wanted, rowspan: height, colwidth, ...others } = cell.attrs ?? {}
       const isTaken = (across: number, down: number): boolean =>
-        isRagged && !!rows[y + down]?.children.some(({ id }) => id && id === columns[x + across]?.id)
+        isRagged &&
+        (x + across >= columns.length ||
+          !!rows[y + down]?.children.some(({ id }) => id && id === columns[x + across]?.id))
       let [colspan, rowspan] = [1, 1]
       while (isCovered(x)) x++
       while (colspan < span(wanted, colspanMax) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
@@ -113,8 +115,8 @@ export function tableIds(
     const used = new Set<unknown>([undefined])
     return siblings.map(tree => {
       const all = linesIn(tree).map(line => storedId(line, depth))
-      // The middle line comes first, since the outer cells of a row may be strays.
-      const id = [all[all.length >> 1], ...all].find(id => !used.has(id))
+      // A row prefers its middle line, since its outer cells may be strays. A merged cell keeps its first column.
+      const id = [all[isCell(tree.type) ? 0 : all.length >> 1], ...all].find(id => !used.has(id))
       used.add(id)
       return id
     })

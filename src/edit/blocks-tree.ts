@@ -22,8 +22,11 @@ export function treesOf(lines: readonly Line[], isCode = (type: string): boolean
       open.push(tree)
     }
     const last = siblings().at(-1)
-    if (last?.lines && last.type === shape.type && !separate && isCode(shape.type)) last.lines.push(line)
-    else siblings().push({ ...shape, lines: [line] })
+    if (last?.lines && last.type === shape.type && !separate && isCode(shape.type)) {
+      last.lines.push(line)
+      // A first line that was added concurrently lacks a new attribute, such as the language.
+      if (!last.attrs) Object.assign(last, shape)
+    } else siblings().push({ ...shape, lines: [line] })
   }
   return roots
 }

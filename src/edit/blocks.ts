@@ -65,10 +65,10 @@ export function readBlock(value: unknown): Block {
   })
 }
 
-/** Returns how many parents of a block continue those of the line before. An id overrides `opens`. */
+/** Returns how many parents of a block continue those of the line before. An id overrides the type and `opens`. */
 export function sharedDepth(before: readonly Parent[], { parents = [], opens = 0 }: Block): number {
-  const depth = parents.findIndex(
-    ({ type, id }, i) => type !== before[i]?.type || (id ? id !== before[i].id : i >= parents.length - opens),
+  const depth = parents.findIndex(({ type, id }, i) =>
+    id ? id !== before[i]?.id : type !== before[i]?.type || i >= parents.length - opens,
   )
   return depth < 0 ? parents.length : depth
 }

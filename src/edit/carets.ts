@@ -73,7 +73,7 @@ export function caretReader(
         if (!caret || !found) continue
         located.set(id, caret)
         const { name, color } = caret
-        const isColor = typeof color === 'string' && /^(#?\w+|(rgb|hsl|oklch)a?\([\w\s.,%/]+\))$/.test(color)
+        const isColor = typeof color === 'string' && /^(#?\w+|(rgb|hsl|oklab|oklch|var)a?\([\w\s.,%/-]+\))$/.test(color)
         return {
           ...found,
           id,

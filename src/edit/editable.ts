@@ -5,6 +5,7 @@
 import { invariant, show } from '../core/base/error'
 import type { Json } from '../core/codec/value'
 import { looksSame } from '../types/looks-same'
+import { wellFormed } from '../types/sequences/text/unicode'
 import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'
 import { caretReader, type StableSelection } from './carets'
 import { newLength, total } from './changes'
@@ -14,6 +15,9 @@ import { recorderOf, undoStackOf } from './undo-stack'
 import type { Crossed } from './undo-state'
 
 type Selected = StableSelection & { readonly detail?: Json }
+
+/** A longer name is cut, since a weak field rejects large values. */
+const labelMax = 200
 
 /**
  * Connects any editor to a text field. Use it to write your own binding.
@@ -107,7 +111,11 @@ export function editable(
 
   function publish(): void {
     // The user may be a whole profile, with values that are private or not JSON.
-    const label = JSON.parse(JSON.stringify(options.user ?? {}, ['name', 'color']))
+    const label: Record<string, string> = {}
+    for (const key of ['name', 'color'] as const) {
+      const value = options.user?.[key]
+      if (typeof value === 'string') label[key] = wellFormed(value.slice(0, labelMax))
+    }
     const next = hasFocus && !isReadOnly() ? selection && { ...label, ...selection } : undefined
     if (!carets || context.isClosed || looksSame(next, published)) return
     published = next

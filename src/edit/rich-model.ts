@@ -11,10 +11,10 @@ import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'
 import type { DocumentTools } from '../types/sequences/rich-text/rich-lines'
 import type { Repair } from '../types/sequences/rich-text/rich-repairs'
+import type { RichTextState } from '../types/sequences/rich-text/rich-state'
 import { lineFeedFrom, unitIn } from '../types/sequences/text/pairs'
-import type { TextEdit } from '../types/sequences/text/text'
 import { asSet, type Values } from './blocks'
-import { type Changes, newLength, oldLength, total } from './changes'
+import { type Changes, changedRange, newLength, oldLength, total } from './changes'
 import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
 /**
@@ -63,13 +63,13 @@ export function richModel(
           return replaceMark(edit, from, to, name, value)
         tools.mergeMark(edit, from, to, name, value, isSet ? 'set' : isNew ? 'new' : undefined)
       }
-      const run = (text: TextEdit): boolean => {
-        const isExact = plainModel.write(text, changes, read)
-        return richChanges
-          ? writeMarks(edit, changes, isSupported, setMark) && isExact
-          : isExact && changes.every(step => Object.values(marksOf(step)).every(value => value === null))
-      }
-      return tools ? tools.trackLines(edit, changes, run) : run(edit)
+      const before = read() as RichTextState
+      const isExact = plainModel.write(tools?.spaced(edit, changes) ?? edit, changes, read)
+      const isMarked = richChanges
+        ? writeMarks(edit, changes, isSupported, setMark)
+        : changes.every(step => Object.values(marksOf(step)).every(value => value === null))
+      tools?.trackLines(edit, before, changes, ...changedRange(changes))
+      return isExact && isMarked
     }
 
     return {

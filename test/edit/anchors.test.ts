@@ -107,10 +107,9 @@ profile.self = profile
 
 test.each<[UserLabel | null, object]>([
   [{ name: 'Ann', color: undefined }, { name: 'Ann' }],
-  [
-    { name: null, color: 'red' },
-    { name: null, color: 'red' },
-  ],
+  [{ name: null, color: 'red' }, { color: 'red' }],
+  [{ name: 'Ann 😀'.slice(0, 5) }, { name: 'Ann \ufffd' }],
+  [{ name: 'n'.repeat(5000) }, { name: 'n'.repeat(200) }],
   [null, {}],
   [profile, { name: 'Ann' }],
 ])('only the name and color of a user are shared: %#', async (user, label) => {

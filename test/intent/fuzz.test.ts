@@ -38,3 +38,21 @@ test.each(seeds)('typing stays with the letters of its own line, seed %i', async
     expect(new Set(cell.textContent.toLowerCase()).size, result).toBeLessThan(2)
   expect([ann.lines(), bob.lines()]).toEqual([lines.filter(Boolean), lines.filter(Boolean)])
 })
+
+test.each(seeds)('an undo leaves the typing of others in its own lines, seed %i', async seed => {
+  const dice = seededDice(seed)
+  const { ann, view, fill, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
+  for (let step = 0; step < 4; step++) {
+    const at = dice.pick(ann.lines())
+    const enter = (line: string) => ann.enter(line, dice.pick([0, 3]))
+    dice.pick(/[f-k]/.test(at) ? [ann.addRow, ann.addColumn, ann.deleteRow] : [enter, enter, ann.deleteLine])(at)
+    await exchange()
+  }
+  const typed = [...'MNOPQRSTUV'].filter(letter => fill(letter))
+  if (seed % 4 < 2) await exchange()
+  for (let step = 0; step < 4; step++) ann.undo()
+  const result = await exchange()
+  const lines = view.state.doc.textBetween(0, view.state.doc.content.size, '\n').split('\n').filter(Boolean)
+  expect(lines.toSorted(), result).toEqual([...typed, ...letters.map(word)])
+  expect(ann.lines()).toEqual(lines)
+})

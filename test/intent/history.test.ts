@@ -5,6 +5,7 @@
 import { richDocument } from 'meldkit'
 import { editing } from 'meldkit/edit'
 import { describe, expect, test } from 'vitest'
+import type { Edit } from './laws'
 import { users } from './run'
 
 const lines = '<p>one</p><p>milk</p><p>end</p>'
@@ -61,7 +62,66 @@ describe('undo', () => {
   })
 })
 
+describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', editor => {
+  const cases: [string, string, Edit, string][] = [
+    ['a line', lines, e => e.enter('milk', 4), 'one / milk / 5 / end'],
+    ['a row', table, e => e.addRow('30'), '10 | 20 / 5 | / 30 | 40 / end'],
+    ['a column', table, e => e.addColumn('10'), '10 | 5 | 20 / 30 | | 40 / end'],
+  ]
+  test.each(cases.slice(0, editor === 'quill' ? 1 : 3))(
+    'keeps %s that another user has typed in',
+    async (_, html, add, result) => {
+      for (const isConcurrent of [false, true]) {
+        const { ann, fill, exchange } = await users(html, editor)
+        add(ann)
+        await exchange()
+        fill('5')
+        if (!isConcurrent) await exchange()
+        ann.undo()
+        expect(await exchange()).toBe(result)
+      }
+    },
+  )
+
+  test.each([false, true])('of a split keeps the format of the first half; seen: %s', async isSeen => {
+    const { ann, bob, exchange } = await users(lines, editor)
+    ann.enter('milk', 2)
+    if (isSeen) await exchange()
+    bob.heading('mi')
+    await (isSeen ? exchange() : new Promise(setImmediate))
+    ann.undo()
+    expect(await exchange()).toBe('one / # milk / end')
+  })
+})
+
+test('the undo of a replacement does not split the line that it restores', async () => {
+  const { a, ann, exchange } = await users(lines)
+  a.page.change(page => page.replace(4, 2, 'X\n'))
+  expect(await exchange()).toBe('one / X / lk / end')
+  ann.undo()
+  expect(await exchange()).toBe('one / milk / end')
+})
+
+test('a header row and a merge of its cells keep the width of a table', async () => {
+  const { ann, view, exchange } = await users(table)
+  ann.mergeCells('10', '20')
+  view.chain().setTextSelection(4).toggleHeaderRow().run()
+  await exchange()
+  const rows = view.state.doc.firstChild?.children ?? []
+  expect(rows.map(row => row.children.map(cell => cell.attrs.colspan))).toEqual([[2], [1, 1]])
+})
+
 describe('programs', () => {
+  test('restore a version, and a newer row stays for the user who types in it', async () => {
+    const { a, ann, fill, exchange } = await users(table)
+    const { version } = editing(a.page)
+    ann.addRow('30')
+    await exchange()
+    fill('5')
+    editing(a.page).reconcile(version.value)
+    expect(await exchange()).toBe('10 | 20 / 5 | / 30 | 40 / end')
+  })
+
   const blocks = ({ a }: Awaited<ReturnType<typeof users>>) =>
     a.page.value.spans.flatMap(({ marks }) => marks.block ?? [])
 

@@ -43,7 +43,7 @@ type Broken = (tools: DocumentTools) => Partial<DocumentTools>
 const without =
   (name: string): Broken =>
   ({ trackLines }) => ({
-    trackLines(edit, changes, write) {
+    trackLines(edit, ...rest) {
       const renamed = (entries: readonly MarkEntry[] = []) =>
         entries.map(entry =>
           entry.value?.name === name ? { ...entry, value: { ...entry.value, name: '\x1fx' } } : entry,
@@ -55,7 +55,7 @@ const without =
       const scope = new Proxy(edit.scope, {
         get: (own, key) => (key === 'emit' ? emit : (Reflect.get(own, key).bind?.(own) ?? Reflect.get(own, key))),
       })
-      return trackLines(Object.create(edit, { scope: { value: scope } }), changes, write)
+      trackLines(Object.create(edit, { scope: { value: scope } }), ...rest)
     },
   })
 
@@ -79,11 +79,7 @@ const mutants: [string, Law, Broken][] = [
   ],
   ['a line feed that two users store counts twice', attributes, without(standInName)],
   ['a deleted line leaves no mark', text, without(deletedName)],
-  [
-    'a new line has no spacer',
-    text,
-    ({ trackLines }) => ({ trackLines: (edit, changes, write) => trackLines(edit, changes, () => write(edit)) }),
-  ],
+  ['a new line has no spacer', text, () => ({ spaced: edit => edit })],
 ]
 
 test.runIf(isDeep).each(mutants)('the laws notice if %s', async (_, law, broken) => {

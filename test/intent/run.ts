@@ -21,10 +21,10 @@ function tick(): Promise<void> {
 
 /** Returns a document in short: lines are separated by `/`, cells by `|`, and the lines of a cell by a comma. */
 function outline(node: Node, prefix: readonly unknown[] = []): string {
-  const { checked, tone, textAlign, alt, title } = node.attrs
+  const { checked, tone, textAlign, alt, title, language } = node.attrs
   const name = node.type.name
   const signs = { heading: '#', blockquote: '>', orderedList: '1.', bulletList: '-', taskItem: checked ? '[x]' : '[ ]' }
-  const own = [...prefix, Object(signs)[name], tone, textAlign, alt, title]
+  const own = [...prefix, Object(signs)[name], tone, textAlign, alt, title, language]
   const values = node.marks.flatMap(({ attrs }) =>
     [attrs.ids, attrs.color, attrs.fontSize, attrs.href, attrs.title].flat(),
   )
@@ -60,7 +60,14 @@ export async function users(
     for (const store of stores.splice(0)) await store.close()
   }
   onTestFinished(async () => void (stores.length > 0 && (await close())))
-  return { a, b, ann, bob, view, exchange, close }
+  /** Types in the first empty block, as a third user. Returns false if there is none. */
+  function fill(text: string): boolean {
+    const found: number[] = []
+    view.state.doc.descendants((node, at) => void (node.isTextblock && !node.content.size && found.push(at + 1)))
+    if (found.length > 0) view.view.dispatch(view.state.tr.insertText(text, found[0]))
+    return found.length > 0
+  }
+  return { fill, a, b, ann, bob, view, exchange, close }
 }
 
 /** Returns the commands that an edit uses. */

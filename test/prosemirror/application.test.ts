@@ -4,6 +4,7 @@
 import { Editor, type Extensions, Node } from '@tiptap/core'
 import UniqueID from '@tiptap/extension-unique-id'
 import { GapCursor } from '@tiptap/pm/gapcursor'
+import StarterKit from '@tiptap/starter-kit'
 import { tiptap } from 'meldkit/editor/tiptap'
 import { AllSelection, NodeSelection, type Selection } from 'prosemirror-state'
 import { CellSelection } from 'prosemirror-tables'
@@ -122,6 +123,19 @@ test('with UniqueID, the author of a block gives it the id that everyone sees', 
   const { ann, bob } = await pair('<p>a</p><p>b</p>', withIds)
   expect(ann.state.doc.children.map(({ attrs }) => typeof attrs.id)).toEqual(['string', 'string'])
   expect(bob.getJSON()).toEqual(ann.getJSON())
+})
+
+test('with UniqueID, the trailing paragraph is stored only once a user edits it', async () => {
+  const extensions = [StarterKit, UniqueID.configure({ types: ['paragraph', 'heading'] })]
+  const { a, b, ann, bob } = await pair('<p>one</p>', extensions)
+  for (const editor of [ann, bob]) editor.chain().setTextSelection(2).setHeading({ level: 2 }).run()
+  await exchange(a, b)
+  expect(a.store.page.value.text).toBe('one\n')
+  ann.chain().setTextSelection(6).insertContent('two').run()
+  await exchange(a, b)
+  expect(a.store.page.value.text).toBe('one\ntwo\n')
+  expect(bob.state.doc.child(1).attrs.id).toEqual(expect.any(String))
+  expect(bob.state.doc.child(1).toJSON()).toEqual(ann.state.doc.child(1).toJSON())
 })
 
 test('the delete event fires only for the user who deletes', async () => {

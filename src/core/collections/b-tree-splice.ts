@@ -20,6 +20,7 @@ import {
   sumOfItems,
   sumOfKids,
 } from './b-tree-node'
+import { spliced } from './search'
 
 /** A node while its editor lives. */
 interface Editable<Item, Sum> {
@@ -95,11 +96,8 @@ export function spliceNode<Item, Sum>(
 ): BTreeNode<Item, Sum>[] {
   if (put.length === 0 && drop === node.count) return []
   const appended = at === node.count
-  if (node.height === 0) {
-    const items = [...node.items.slice(0, at), ...put, ...node.items.slice(at + drop)]
-    return leavesOf(measure, items, owner, appended)
-  }
-  const kids = node.kids.slice()
+  if (node.height === 0) return leavesOf(measure, spliced(node.items, at, at + drop, put), owner, appended)
+  const { kids } = node
   const reach = drop > 0 ? 1 : 0
   let start = 0
   let from = at
@@ -112,13 +110,10 @@ export function spliceNode<Item, Sum>(
   let left = drop - within
   while (left > 0 && left >= kids[end]!.count) left -= kids[end++]!.count
   if (left > 0) for (const part of spliceNode(measure, kids[end++]!, 0, left, [], owner)) parts.push(part)
-  spliceSlots(kids, start, end - start, parts)
-  if (parts.some(isSmall)) return innersOf(measure, settled(measure, kids, owner), owner)
-  if (kids.length > slotsMax || measure.minus === undefined) return innersOf(measure, kids, owner, appended)
-  let { sum } = node
-  for (let i = start; i < end; i++) sum = measure.minus(sum, node.kids[i]!.sum)
-  for (const part of parts) sum = measure.plus(sum, part.sum)
-  return kids.length === 0 ? [] : [innerOf(kids, node.count + put.length - drop, sum, owner)]
+  const next = spliced(kids, start, end, parts)
+  return parts.some(isSmall)
+    ? innersOf(measure, settled(measure, next, owner), owner)
+    : innersOf(measure, next, owner, appended)
 }
 
 /** The sum of a leaf after the change, from its sum before. */

@@ -19,8 +19,8 @@ import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemi
 export interface Mirror {
   /** Returns the changes for a transaction of the user. */
   readonly read: (tr: Transaction) => Changes
-  /** Takes note of an empty last block that a plugin added. It is stored once the user edits it. */
-  readonly addTail: (doc: Node) => void
+  /** Notes an empty last block that a plugin added or changed, to store it once the user edits it. Returns false if it is stored. */
+  readonly keepTail: (tr: Transaction) => boolean
   /** Returns a transaction that shows changes of the store. */
   readonly show: (state: EditorState, changes: Changes) => Transaction
   /** Shows the blocks that the user edited as others see them; everything if `isForeign`, for a document of unknown origin. */
@@ -146,9 +146,13 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       update(from, to, stored, newer, growth)
       return changes.length > 0 ? [{ retain: lineStart(lines, from) }, ...changes] : []
     },
-    addTail(doc) {
+    keepTail(tr) {
+      const [{ doc }, growth] = [tr, growthOf(tr)]
+      if (growth < (lines.at(-1)?.isFiller ? 0 : 2)) return false
+      const tail = readBlocks(doc, doc.content.size - 2, doc.content.size)
       hasTail = true
-      update(shown.length, shown.length, [filler()], readBlocks(doc, doc.content.size - 2, doc.content.size), 0)
+      update(shown.length - Number(growth === 0), shown.length, [filler()], tail, 0)
+      return true
     },
     show(state, changes) {
       const { tr } = state
@@ -213,7 +217,8 @@ function rewrapped(older: ShownLine[], newer: ShownLine[]): readonly [Range, Ran
   return older.length === newer.length && first >= 0 ? [rangeIn(older), rangeIn(newer)] : undefined
 }
 
-function growthOf(tr: Transaction): number {
+/** Returns by how many positions a transaction lengthens the document. */
+export function growthOf(tr: Transaction): number {
   return tr.doc.content.size - tr.before.content.size
 }
 

@@ -14,7 +14,7 @@ import { editable } from '../editable'
 import { richModel } from '../rich-model'
 import { caretElement, selectionColor } from './caret-element'
 import { forwardEvents } from './dom-events'
-import { mirror } from './prosemirror-mirror'
+import { growthOf, mirror } from './prosemirror-mirror'
 import { translator, type UnknownContent } from './prosemirror-schema'
 
 /** The basic options of `proseMirror` and `tiptap`. Both accept the wider {@link ProseMirrorEditorOptions}. */
@@ -129,7 +129,7 @@ export function session(
   function write(tr: Transaction): void {
     causes.delete(tr.doc)
     const root: Transaction | undefined = tr.getMeta('appendedTransaction')
-    if (root && addsTail(tr)) return void both.addTail(tr.doc)
+    if (root && isInTail(tr) && both.keepTail(tr)) return
     const changes = both.read(tr)
     const isUndoable = tr.getMeta('addToHistory') !== false && root?.getMeta('addToHistory') !== false
     if (changes.length > 0) core.edit(changes, { isUndoable })
@@ -209,7 +209,8 @@ export function session(
       isStale = true
       sync()
     },
-    allows: tr => view.state !== replaced || !tr.docChanged || !!tr.getMeta('meldkit') || addsTail(tr),
+    allows: tr =>
+      view.state !== replaced || !tr.docChanged || !!tr.getMeta('meldkit') || (isInTail(tr) && growthOf(tr) > 0),
     destroy() {
       stop()
       core.destroy()
@@ -219,10 +220,7 @@ export function session(
 
 type Unfiltered = { applyInner(tr: Transaction): EditorState }
 
-/** Returns true if a transaction only adds an empty block of text at the end. */
-function addsTail({ before, doc }: Transaction): boolean {
-  const { size } = before.content
-  return (
-    doc.content.size === size + 2 && !!doc.lastChild?.isTextblock && before.content.findDiffStart(doc.content) === size
-  )
+/** Returns true if a transaction changes nothing before an empty block of text at the end. */
+function isInTail({ before, doc }: Transaction): boolean {
+  return !!doc.lastChild?.isTextblock && before.content.findDiffStart(doc.content) === doc.content.size - 2
 }

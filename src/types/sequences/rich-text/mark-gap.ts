@@ -11,7 +11,7 @@ import type { Scope } from '../../contract'
 import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { contestOf, layoutOf, probeOf } from './mark-layout'
-import { marksFrom, probeOfIndex } from './mark-lookup'
+import { marksFrom, probeOfIndex, winnersBehind } from './mark-lookup'
 import { type Anchor, anchorAt, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
@@ -34,10 +34,8 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
   if (!seekGap(path, index) || spanAt(path).isLive) return undefined
   const last = dotAtPath(path)
   const state = scope.read()
-  const { tree } = layoutOf(state)
   const edge = index > 0 ? (edgeBefore(state, index) ?? dotAtIndex(state[0], index - 1)) : undefined
-  const behind = (dot: Dot | undefined): readonly MarkEntry[] =>
-    winnersAt(tree, probeOf(state[0], dot ? anchorAt(dot, true) : null) as Probe)
+  const behind = (dot: Dot | undefined): readonly MarkEntry[] => winnersBehind(state, dot ? anchorAt(dot, true) : null)
   const [near, far] = [behind(edge), behind(last)]
   if (near === far) return undefined
   return {

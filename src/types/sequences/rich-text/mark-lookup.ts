@@ -8,7 +8,7 @@ import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { mergedValue, sortedRecord } from './mark-fields'
-import { layoutOf, probeAt } from './mark-layout'
+import { layoutOf, probeAt, probeOf } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 import { locatedAt } from './mark-range'
 import type { RichTextState } from './rich-state'
@@ -50,6 +50,11 @@ export function marksFrom(ops: readonly MarkEntry[]): Marks {
 /** Returns the operations that win at the unit with an index. O(log n). */
 export function winnersOf(state: RichTextState, index: number): readonly MarkEntry[] {
   return winnersAt(layoutOf(state).tree, probeOfIndex(state[0], index))
+}
+
+/** Returns the operations that win right behind an anchor, which must be in the text. Null is its start. */
+export function winnersBehind(state: RichTextState, anchor: Anchor | null): readonly MarkEntry[] {
+  return winnersAt(layoutOf(state).tree, probeOf(state[0], anchor) as Probe)
 }
 
 /** Returns the marks of the unit with an index, or none at the end of the text. */

@@ -74,7 +74,8 @@ export function mergeMark(
     if (adopted) write(range, line, ['', name])
     const patch = (was: Fields, now: Fields, ...path: string[]): void => {
       const parent = path[0] === 'parents' && path[1]
-      const target = parent && !parent.includes('Item') ? '' : line
+      // A new parent belongs to this line alone, and so does an item.
+      const target = parent && !parent.includes('Item') && Object(shown).parents?.[parent] ? '' : line
       // A concurrent change of the nesting may keep a parent that this one removes.
       if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return
       const [older, newer] = [was, now].map(part => ({ __proto__: null, ...(part as Marks) })) as unknown as [

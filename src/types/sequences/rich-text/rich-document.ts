@@ -4,7 +4,7 @@
 import { InvariantError } from '../../../core/base/error'
 import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
 import { richHistory } from './rich-history'
-import { tools } from './rich-lines'
+import { lineFacets, tools } from './rich-lines'
 import { checkRules, type RichText, richType } from './rich-text'
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
@@ -53,5 +53,5 @@ export function richDocument(rules: MarkRules = {}): RichText<MarkRules> {
     all[name] = { grows: 'none', isSingle: true }
   }
   const type = richType('richDocument', all, anyNames, true)
-  return { ...type, ...richHistory(type), tools } as RichText<MarkRules>
+  return { ...type, ...richHistory(type), facets: lineFacets(type), tools } as RichText<MarkRules>
 }

@@ -1,53 +1,36 @@
 /**
- * Writes an editor's changes to a rich document, so that concurrent text and formats stay on their lines.
+ * Keeps concurrent text and formats on their lines when an editor, an undo or `reconcile` changes a rich document.
  *
  * docs/internals/editors.md explains the spacers, the ids of lines, and the marks of deleted lines.
  */
 import type { Dot } from '../../../core/clock/dot'
 import type { Json } from '../../../core/codec/value'
+import type { Crdt, Facets } from '../../contract'
 import { indexBeside } from '../cursor'
 import { dotAtIndex } from '../span-tree'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextEdit } from '../text/text'
-import { textBetween } from '../text/text-value'
-import { type Probe, winnersAt } from './boundary-tree'
 import { originOf } from './mark-fields'
-import { layoutOf, probeOf } from './mark-layout'
-import { indexOfAnchor, marksAt, winnersOf } from './mark-lookup'
+import { marksFrom, winnersBehind, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
-import { anchorAt, deletedName, type MarkOp, markOp, opNamed, standInName } from './mark-op'
-import { rangeOf } from './mark-range'
+import { anchorAt, opNamed, separator, standInName } from './mark-op'
+import { behindSpacer, type Cut, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
 import { insertAfter, type OpenRich } from './rich-edit'
-import { formatsNear, type Repair, repairsNear } from './rich-repairs'
-import { type RichTextState, writeOp } from './rich-state'
+import { type Repair, repairsNear } from './rich-repairs'
+import type { RichTextState } from './rich-state'
 
-/** Where a step splits or joins lines, in the old and in the new text. `line` is the id of a line feed that a repair stores. */
-type Cut = readonly [from: number, at: number, line: string | undefined]
-
-/** Runs `write`, which applies the changes with the methods that it gets, and notes which lines they delete, split and join. */
-function trackLines(edit: OpenRich, changes: readonly Repair[], write: (edit: TextEdit) => boolean): boolean {
-  const before = edit.scope.read()
-  const [old] = before
-  const cuts: Cut[] = []
-  let [from, at] = [0, 0]
-  let first: number | undefined
-  for (const step of changes) {
-    const { retain = 0, insert = '', delete: count = 0 } = step as { retain?: number; insert?: string; delete?: number }
-    let start = from
-    if (!retain || 'marks' in step) first ??= at
-    for (const { index } of count > 0 ? textBetween(old, from, from + count).matchAll(/\n/g) : []) {
-      if (isLineStart(old, start)) markDeleted(edit, before, start, from + index + 1)
-      start = from + index + 1
-    }
-    if (start > from || insert.includes('\n')) cuts.push([from, at, step.line])
-    from += retain + count
-    at += retain + insert.length
-  }
-  const result = write(spaced(edit, changes))
-  passOnIds(edit, before, cuts)
+/** Notes what an editor's changes did to the lines of `before`, once they are written. `start` and `end` enclose them in the new text. */
+function trackLines(
+  edit: OpenRich,
+  before: RichTextState,
+  changes: readonly Repair[],
+  start: number,
+  end: number,
+): void {
+  const { scope } = edit
+  passOnIds(edit, before, markDeletedLines(scope, before, scope.read()[0], changes))
   // What this user wrote or joined is not a deleted line.
-  unmarkDeleted(edit, first ?? at, at)
-  return result
+  unmarkDeleted(scope, start, end)
 }
 
 /** Returns methods that put a deleted spacer at the start of each new line. A repair names the tombstone that its line feed follows. */
@@ -69,17 +52,20 @@ function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
   return { __proto__: edit, insert } as unknown as TextEdit
 }
 
+/** Gives a line feed the id of a line. It keeps its block, unless `marks` has another one. */
+function setLine(edit: OpenRich, index: number, line?: string, base?: Json, marks = edit.marksAt(index)): void {
+  mergeMark(edit, index, index + 1, 'block', marks.block ?? null, [line, base])
+}
+
 /** Hands the id of each split or joined line to the line feed that now ends its first character. */
 function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]): void {
   const [old] = before
   const [text] = edit.scope.read()
-  const setLine = (index: number, line: string, base?: Json): void =>
-    mergeMark(edit, index, index + 1, 'block', edit.marksAt(index).block ?? null, [line, base])
   let [oldEnd, newEnd] = [-1, -1]
-  for (const [from, at, repaired] of cuts) {
+  for (const [from, at, { line: repaired }] of cuts) {
     if (repaired) {
-      setLine(at, repaired)
-      writeTight(edit, at, at + 1, standInName, repaired)
+      setLine(edit, at, repaired)
+      writeTight(edit.scope, text, at, at + 1, standInName, repaired)
     }
     // Only the first cut inside a line counts.
     if (repaired || from <= oldEnd || at <= newEnd || isLineStart(old, from) || isLineStart(text, at)) continue
@@ -87,51 +73,51 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
     newEnd = lineFeedFrom(text, at, 1)
     if (newEnd === text.root.visible) break
     const [line = lineId(old, oldEnd), base] = originOf(winnersOf(before, oldEnd), 'block')
-    setLine(newEnd, line, base)
+    setLine(edit, newEnd, line, base)
     // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
     const indices = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1, oldEnd]
     const [first, last, lineFeed] = indices.map(index => dotAtIndex(old, index)) as [Dot, Dot, Dot]
     const rest = indexBeside(text, lineFeed, false) as number
     const isKept = rest > newEnd && indexBeside(text, lineFeed, true) !== rest
-    if (isKept && first.id === last.id && first.counter <= last.counter) setLine(rest, lineId(text, newEnd))
+    if (isKept && first.id === last.id && first.counter <= last.counter) setLine(edit, rest, lineId(text, newEnd))
   }
 }
 
-/** Marks a line of `state` as deleted, with all that others insert from its very start. */
-function markDeleted({ scope }: OpenRich, state: RichTextState, from: number, to: number): void {
-  const [text] = state
-  let start = from > 0 ? anchorAt(dotAtIndex(text, from - 1), true) : null
-  // Lines that were deleted right before this one keep their own marks.
-  for (let other: MarkOp | undefined; ; start = other.end) {
-    other = opNamed(winnersAt(layoutOf(state).tree, probeOf(text, start) as Probe), deletedName)
-    if (!other?.end || indexOfAnchor(text, other.end) !== from) break
-  }
-  const end = anchorAt(dotAtIndex(text, to - 1), true)
-  writeOp(scope, markOp(deletedName, marksAt(state, to - 1).block ?? true, start, end, null))
-}
-
-/** Writes a hidden operation that covers nothing beside its range, even if it removes a mark. */
-function writeTight({ scope }: OpenRich, from: number, to: number, name: string, value: Json): void {
-  const { start, end } = rangeOf(scope.peek()[0], from, to, { grows: 'none' }, false)
-  writeOp(scope, markOp(name, value, start, end, null))
-}
-
-/** Removes the mark of deleted lines from the lines near a range. */
-function unmarkDeleted(edit: OpenRich, start: number, end: number): void {
+/** After the undo of an editor's split, gives the joined line the id of its first half, and the block that others gave that half. */
+function rejoin(edit: OpenRich, split: RichTextState, from: number): void {
   const state = edit.scope.read()
   const [text] = state
-  for (const { from, to, winners } of formatsNear(state, start, end))
-    if (opNamed(winners, deletedName))
-      writeTight(
-        edit,
-        lineFeedFrom(text, from - 1, -1) + 1,
-        Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible),
-        deletedName,
-        null,
-      )
+  const oldEnd = lineFeedFrom(split[0], from, 1)
+  const winners = winnersOf(split, oldEnd)
+  const lineFeed = dotAtIndex(split[0], oldEnd)
+  const index = lineFeedFrom(text, indexBeside(text, lineFeed, false) ?? Infinity, 1)
+  if (index >= text.root.visible || !opNamed(winners, `${separator}block`) || opNamed(winners, standInName)) return
+  const [line, base] = originOf(winners, 'block')
+  const since = winnersBehind(state, anchorAt(lineFeed, false))
+  setLine(edit, index, line, base, originOf(since, 'block')[2] ? marksFrom(since) : undefined)
+}
+
+/** Returns the facets of a document, given it as a flat rich text. */
+export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknown>): Facets<RichTextState> {
+  const flat = facets as Facets<RichTextState>
+  return {
+    ...flat,
+    reconcile(scope, next, keyOf) {
+      const before = scope.read()
+      flat.reconcile(scope, next, keyOf)
+      markDeletedLines(scope, before, scope.read()[0])
+    },
+    inverse(scope, before, after, restored) {
+      flat.inverse(scope, before, after, restored)
+      // A line counts as deleted if the change had made all of it, whatever others have typed there since. Its mark must not
+      // cover the lines that were inserted before it since then.
+      for (const [from, , step] of markDeletedLines(scope, after, before[0], undefined, behindSpacer))
+        if ('delete' in step && !isLineStart(after[0], from)) rejoin(edit(scope) as OpenRich, after, from)
+    },
+  }
 }
 
 /** Bindings get these from the type, so that a binding for a plain text does not include them. */
-export const tools = { lineId, mergeMark, repairsNear, trackLines }
+export const tools = { lineId, mergeMark, repairsNear, spaced, trackLines }
 
 export type DocumentTools = typeof tools

@@ -12,6 +12,9 @@ import { type TextState, viewText } from './text'
 /** One step over a text: it keeps, inserts or deletes characters. Counts are UTF-16 units. */
 export type TextChange = { readonly retain: number } | { readonly insert: string } | { readonly delete: number }
 
+/** Any step, read without asking for its kind. */
+export type AnyStep = { readonly retain?: number; readonly insert?: string; readonly delete?: number }
+
 /** The steps from `older` to `newer`; nothing for equal texts. O(d log n) for versions that differ in d places. */
 export function textChanges(older: TextState, newer: TextState): readonly TextChange[] {
   return elementChanges(older, newer) ?? ofTexts(viewText(older), viewText(newer))
@@ -19,92 +22,58 @@ export function textChanges(older: TextState, newer: TextState): readonly TextCh
 
 /** Steps that retain exactly the elements that show in both; undefined if they would cut a surrogate pair. */
 export function elementChanges(older: TextState, newer: TextState): readonly TextChange[] | undefined {
-  const steps = stepList()
+  const changes: TextChange[] = []
+  let [kept, inserted, deleted] = [0, '', 0]
+  const retain = (count: number): void => {
+    if (count > 0 && (inserted || deleted)) {
+      changes.push(...stepsOf(kept, inserted, deleted))
+      ;[kept, inserted, deleted] = [0, '', 0]
+    }
+    kept += count
+  }
   walkPair(older, newer, adopter(older.writerLogs), {
-    onlyA: (span, from, to) => span.isLive && steps.delete(to - from),
-    onlyB: (span, from, to) => span.isLive && steps.insert((span.content as string).slice(from, to)),
-    both(a, _, b, bFrom, length) {
-      if (a.isLive && b.isLive) steps.retain(length)
-      else if (a.isLive) steps.delete(length)
-      else if (b.isLive) steps.insert((b.content as string).slice(bFrom, bFrom + length))
+    onlyA(span, from, to) {
+      if (span.isLive) deleted += to - from
     },
-    same: visible => steps.retain(visible),
+    onlyB(span, from, to) {
+      if (span.isLive) inserted += (span.content as string).slice(from, to)
+    },
+    both(a, _, b, bFrom, length) {
+      if (a.isLive && b.isLive) retain(length)
+      else if (a.isLive) deleted += length
+      else if (b.isLive) inserted += (b.content as string).slice(bFrom, bFrom + length)
+    },
+    same: retain,
   })
-  const changes = steps.done()
+  // This adds the last change. The text after it needs no step.
+  retain(1)
   return cutsNoPair(changes, older, newer) ? changes : undefined
 }
 
-interface StepList {
-  retain(count: number): void
-  insert(text: string): void
-  delete(count: number): void
-  done(): readonly TextChange[]
+/** Returns the steps of one replacement, without empty ones. The insertion comes before the deletion. */
+function stepsOf(retain: number, insert: string, count: number): TextChange[] {
+  return [retain && { retain }, insert && { insert }, count && { delete: count }].filter(Boolean) as TextChange[]
 }
 
-/** Collects steps, the insertions at one place before the deletions; what is kept at the end is not told. */
-function stepList(): StepList {
-  const out: TextChange[] = []
-  let kept = 0
-  let inserted = ''
-  let deleted = 0
-  const flush = (): void => {
-    if (!inserted && !deleted) return
-    if (kept) out.push({ retain: kept })
-    if (inserted) out.push({ insert: inserted })
-    if (deleted) out.push({ delete: deleted })
-    kept = 0
-    inserted = ''
-    deleted = 0
-  }
-  return {
-    retain(count) {
-      if (count === 0) return
-      flush()
-      kept += count
-    },
-    insert(text) {
-      inserted += text
-    },
-    delete(count) {
-      deleted += count
-    },
-    done() {
-      flush()
-      return out
-    },
-  }
-}
-
-/** Whether the steps keep surrogate pairs whole, as all do but those of foreign operations. */
+/** Returns true if the steps keep surrogate pairs whole, as all do but those of foreign operations. */
 function cutsNoPair(changes: readonly TextChange[], older: TextState, newer: TextState): boolean {
-  let at = 0
-  let to = 0
-  for (const change of changes) {
-    if (cutsPair(older, at) || cutsPair(newer, to)) return false
-    if ('retain' in change) {
-      at += change.retain
-      to += change.retain
-    } else if ('insert' in change) {
-      if (!isWellFormed(change.insert)) return false
-      to += change.insert.length
-    } else at += change.delete
-  }
-  return !cutsPair(older, at) && !cutsPair(newer, to)
+  let [from, at] = [0, 0]
+  return changes.every(step => {
+    const { retain = 0, insert = '', delete: count = 0 } = step as AnyStep
+    from += retain + count
+    at += retain + insert.length
+    return isWellFormed(insert) && !cutsPair(older, from) && !cutsPair(newer, at)
+  })
 }
 
 /** The steps between two texts as strings. */
 function ofTexts(older: string, newer: string): readonly TextChange[] {
-  const steps = stepList()
   let kept = 0
-  for (const { at, removed, from, to } of replacements(
-    older.length,
-    newer.length,
-    (i, j) => older.charCodeAt(i) === newer.charCodeAt(j),
-  )) {
-    steps.retain(at - kept)
-    steps.insert(newer.slice(from, to))
-    steps.delete(removed)
-    kept = at + removed
-  }
-  return steps.done()
+  return replacements(older.length, newer.length, (i, j) => older.charCodeAt(i) === newer.charCodeAt(j)).flatMap(
+    ({ at, removed, from, to }) => {
+      const steps = stepsOf(at - kept, newer.slice(from, to), removed)
+      kept = at + removed
+      return steps
+    },
+  )
 }
