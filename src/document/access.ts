@@ -3,17 +3,17 @@
  */
 
 import { invariant, pathText, show } from '../core/base/error'
-import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
+import { isPlainObject } from '../core/codec/value'
 import type { TextHandle } from '../edit/adapter'
-import { isScriptUrl, readBlock } from '../edit/blocks'
-import { changedLines, type Line, lineAt } from '../edit/blocks-lines'
-import { type Changes, newLength, oldLength, transformed } from '../edit/changes'
+import { isScriptUrl } from '../edit/blocks'
+import type { Line } from '../edit/blocks-lines'
+import { type Changes, transformed } from '../edit/changes'
 import { classScope, classState, editAt, fieldOf, partAt } from '../edit/field'
 import { type FieldVersion, stateOfVersion } from '../edit/field-version'
 import { hidingReturns } from '../edit/line-endings'
 import { richModel } from '../edit/rich-model'
 import { trimmed } from '../edit/shown-text'
-import { hasMarks, marksOf } from '../edit/text-model'
+import { hasMarks } from '../edit/text-model'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import type { Receipt } from '../store/receipt'
@@ -21,6 +21,7 @@ import { receiptFor } from '../store/receipts'
 import type { TextEdit } from '../types/sequences/text/text'
 import type { StructState } from '../types/struct'
 import type { Difference } from './difference'
+import { changed, rebased } from './rebase'
 
 /** The options that select a document and one of its versions. */
 export interface DocumentOptions {
@@ -100,9 +101,7 @@ export function documentIn(
     const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
     write(transformed(again, unrepaired, true))
     const since = transformed(unrepaired, again, false)
-    write(transformed(inline, since, false))
-    const later = transformed(since, inline, true)
-    write(afterLines(withMergedBlocks(structure, later, inline, lines), later))
+    for (const changes of isCurrent ? [inline, structure] : rebased(lines, inline, structure, since)) write(changes)
     if (again.length > 0) write(repairsOf(read()))
   }
 
@@ -118,74 +117,6 @@ export function documentIn(
       )
     },
   }
-}
-
-function changed(lines: readonly Line[], changes: Changes): Line[] {
-  const [from, to, replacement] = changedLines(lines, changes)
-  return lines.slice(0, from).concat(replacement, lines.slice(to))
-}
-
-/** Transforms changes over later ones. At the same position, new lines go after the lines that users added, but before their typing. */
-function afterLines(changes: Changes, later: Changes): Changes {
-  const [first, typing]: [Changes[number][], Changes[number][]] = [[], []]
-  let isInLine = false
-  for (const step of later.toReversed()) {
-    if ('insert' in step) {
-      const end: number = isInLine ? step.insert.length : step.insert.lastIndexOf('\n') + 1
-      isInLine ||= end > 0
-      first.push({ insert: step.insert.slice(0, end) })
-      typing.push({ insert: step.insert.slice(end) }, { retain: end })
-    } else {
-      isInLine = false
-      first.push('retain' in step ? { retain: step.retain } : step)
-      typing.push({ retain: newLength(step) })
-    }
-  }
-  return transformed(transformed(changes, first.reverse(), false), typing.reverse(), true)
-}
-
-/** Adds to each changed block what others have changed in it since, such as a tick in a list whose type changes. */
-function withMergedBlocks(structure: Changes, later: Changes, inline: Changes, lines: readonly Line[]): Changes {
-  const blocksOf = (changes: Changes): [position: number, block: Json][] => {
-    let at = 0
-    return changes.flatMap(step => {
-      at += oldLength(step)
-      const { block } = marksOf(step)
-      if (block === undefined) return []
-      return Array.from({ length: oldLength(step) }, (_, i): [number, Json] => [at - 1 - i, readBlock(block)])
-    })
-  }
-  const theirs = new Map(blocksOf(later))
-  if (theirs.size === 0) return structure
-  const edited = changed(lines, inline)
-  let at = 0
-  return structure.flatMap(step => {
-    at += oldLength(step)
-    if (!('retain' in step) || step.marks?.block === undefined) return step
-    return Array.from({ length: step.retain }, (_, i) => {
-      const position = at - step.retain + i
-      const other = theirs.get(position)
-      const was = other && edited[lineAt(edited, position)[0]]?.block
-      const block = was && (mergedValue(was, readBlock(step.marks?.block), other) as Json)
-      return { retain: 1, marks: { ...step.marks, ...(block && { block }) } }
-    })
-  })
-}
-
-/** Merges two edits of a JSON value. Where both changed the same part, ours wins. */
-function mergedValue(base: unknown, ours: unknown, theirs: unknown): unknown {
-  if (valuesEqual(base, ours)) return theirs
-  const all = [base, ours, theirs]
-  const partAtKey = (key: string | number): unknown =>
-    mergedValue(Object(base)[key], Object(ours)[key], Object(theirs)[key])
-  if (Array.isArray(ours))
-    return all.every(list => Object(list).length === ours.length) ? ours.map((_, i) => partAtKey(i)) : ours
-  if (!all.every(value => value === undefined || isPlainObject(value))) return ours
-  const entries = Object.keys({ ...Object(ours), ...Object(theirs) }).flatMap(key => {
-    const part = partAtKey(key)
-    return part === undefined ? [] : [[key, part]]
-  })
-  return entries.length > 0 ? Object.fromEntries(entries) : undefined
 }
 
 /** Throws if new content has a script URL in an attribute or a link. */

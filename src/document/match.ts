@@ -74,7 +74,8 @@ function similarPairs(older: Summary[], newer: Summary[]): Pair[] {
   const hasNeighbour = (whole: Summary, list: Summary[], at: number, side: 0 | 1, k: number): boolean =>
     [-1, 1].some(step => {
       const text = pairs[k + step]?.[side] !== at + step && list[at + step]?.text.trim()
-      return !!text && whole.isLeaf && whole.text.includes(text) && !list[at]?.text.includes(text)
+      const isLine = whole.isLeaf || !whole.text.includes('\n')
+      return !!text && isLine && whole.text.includes(text) && !list[at]?.text.includes(text)
     })
   return pairs.filter(
     ([i, j], k) =>

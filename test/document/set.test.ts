@@ -90,6 +90,7 @@ describe.each(formats)('$name', ({ get, set }) => {
     ['one two three', 'one 2 three', '2', 3],
     ['a b c\n\nd e f', 'a x c\n\nnew\n\nd e y', 'xnew\ny', 2],
     ['one two three four', 'one two three \n\nfour', '\n', 1],
+    ['- one two three four', '- one two three \n- four', '\n', 1],
     ['one\n\ntwo', '- one\n- two', '', 0],
     ['- one\n- two\n- three', '1. one\n   - two\n2. three', '', 0],
     ['- [ ] one\n- [ ] two', '- [ ] one\n- [x] **two**', '', 0],
