@@ -31,15 +31,28 @@ const synonyms = [
 /** Stands for the whitespace around a line break of the source. It shows as a space, and only between words. */
 const softSpace = '\n'
 
+const ignoredTags = /^(head|title|script|style|template|noscript|noembed|noframes|iframe|object|svg|select|textarea)$/
+const wrapperTags =
+  /^(div|section|article|aside|header|footer|main|nav|figure|(fig)?caption|details|summary|d[ldt]|address|center|dialog|fieldset|form|hgroup|legend|menu)$/
+
 const isElement = (node: Node): node is Element => 'tagName' in node
 const attrsOf = (element: Element): Record<string, string> =>
-  Object.fromEntries(element.attrs.map(({ name, value }) => [name, value]))
+  Object.fromEntries(element.attrs.map(({ name, value }) => [name, value.replaceAll('\n', ' ')]))
 const leaf = (shape: Shape, spans: readonly Span[] = []): Tree => ({ ...shape, lines: [lineOf(spans, paragraph)] })
 const orEmpty = (trees: Tree[]): Tree[] => (trees.length > 0 ? trees : [leaf(paragraph)])
 
 function rawText(node: Node): string {
   if (!isElement(node)) return 'value' in node ? node.value : ''
-  return node.tagName === 'br' ? '\n' : node.childNodes.map(rawText).join('')
+  if (ignoredTags.test(node.tagName)) return ''
+  const isLine = (child: Node | undefined): boolean => child?.nodeName === 'div'
+  const parts = node.childNodes.map((child, i, all) => {
+    // Code editors copy each line as an element.
+    const text = rawText(child)
+    return isLine(child)
+      ? text.replace(/\n$/, '') + (all[i + 1] && !`${Object(all[i + 1]).value}`.startsWith('\n') ? '\n' : '')
+      : text
+  })
+  return node.tagName === 'br' ? '\n' : parts.join('')
 }
 
 /** Returns the first checkbox of an item, outside of its nested lists. */
@@ -91,8 +104,8 @@ function blocksIn(nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] 
       return
     }
     const { tagName: tag } = node
-    const { href, title, src, alt } = attrsOf(node)
-    const blocks = blocksOf(node, marks)
+    const { href, title, src, alt, style = '' } = attrsOf(node)
+    const blocks = blocksOf(node, marks, shape)
     if (blocks) {
       endLine()
       for (const block of blocks) trees.push(block)
@@ -100,9 +113,11 @@ function blocksIn(nodes: readonly Node[], outer: Values, shape?: Shape): Tree[] 
       const embed =
         tag === 'br' ? { type: 'hardBreak' } : { type: 'image', attrs: compact<Values>({ src, alt, title }) }
       spans.push({ text: objectUnit, marks: { ...marks, embed } })
-    } else if (!/^(head|script|style|template|noscript|iframe|object|svg|select|textarea)$/.test(tag)) {
+    } else if (!ignoredTags.test(tag)) {
       const [name] = [...markTags, ...synonyms].find(mark => mark[1] === tag) ?? []
-      const inner = name ? { ...marks, [name]: name !== 'link' || compact<Values>({ href, title }) } : marks
+      // Google Docs wraps everything in a <b> that is not bold.
+      const isMark = name && !(name === 'bold' && /font-weight:\s*(normal|400)/.test(style))
+      const inner = isMark ? { ...marks, [name]: name !== 'link' || compact<Values>({ href, title }) } : marks
       for (const child of node.childNodes) visit(child, inner)
     }
   }
@@ -121,11 +136,11 @@ function trimmed(spans: readonly Span[]): Span[] {
 }
 
 /** Returns the blocks of an element, or undefined if it is inline. */
-function blocksOf(element: Element, marks: Values): Tree[] | undefined {
+function blocksOf(element: Element, marks: Values, outer?: Shape): Tree[] | undefined {
   const { tagName: tag, childNodes } = element
   const attrs = attrsOf(element)
   const content = (shape?: Shape): Tree[] => blocksIn(childNodes, marks, shape)
-  if (tag === 'p') return content(paragraph)
+  if (tag === 'p') return content(outer ?? paragraph)
   if (/^h[1-6]$/.test(tag)) return content({ type: 'heading', attrs: { level: Number(tag[1]) } })
   if (tag === 'hr') return [leaf({ type: 'horizontalRule' })]
   if (tag === 'pre') {
@@ -143,24 +158,35 @@ function blocksOf(element: Element, marks: Values): Tree[] | undefined {
     return [{ ...shape, children: orEmpty(content()) }]
   }
   const [type] = blockTags.find(block => block[1] === tag) ?? []
-  const isWrapper = /^(div|section|article|aside|header|footer|main|nav|figure|figcaption|details|summary|d[ldt])$/
-  if (!type) return isWrapper.test(tag) ? content() : undefined
-  const numbers = Object.fromEntries(['start', 'colspan', 'rowspan'].map(name => [name, Number(attrs[name] ?? 1)]))
+  if (!type) return wrapperTags.test(tag) ? content(outer) : undefined
+  if (tag === 'table') {
+    const part = (isCaption: boolean): Tree[] =>
+      blocksIn(
+        childNodes.filter(node => (node.nodeName === 'caption') === isCaption),
+        marks,
+      )
+    const rows = part(false)
+    return [...part(true), ...(rows.length > 0 ? [{ type, children: rows }] : [])]
+  }
+  const numbers = Object.fromEntries(['start', 'colspan', 'rowspan'].map(name => [name, Number(attrs[name] || 1)]))
   const children = content()
   if (tag === 'ul' || tag === 'ol') return listsOf({ type, attrs: numbers }, children)
   if (tag === 'tr' && children.length === 0) return [leaf({ type })]
-  return [{ type, attrs: numbers, children: orEmpty(children) }]
+  const align = /text-align:\s*(\w+)/.exec(attrs.style ?? '')?.[1] ?? attrs.align ?? ''
+  return [{ type, attrs: { ...numbers, align: align.toLowerCase() }, children: orEmpty(children) }]
 }
 
 /** Tasks and other items cannot share a list. A list directly inside a list belongs to the item before it. */
 function listsOf(shape: Shape, items: readonly Tree[]): Tree[] {
   const lists: Tree[] = []
+  let start = Number(shape.attrs?.start)
   for (const item of items) {
     const type = item.type === 'taskItem' ? 'taskList' : shape.type
     const siblings = lists.at(-1)?.children
     if (item.type.endsWith('List') && siblings?.at(-1)?.children) siblings.at(-1)?.children?.push(item)
     else if (lists.at(-1)?.type === type) siblings?.push(item)
-    else lists.push({ ...shape, type, children: [item] })
+    else lists.push({ type, attrs: { start }, children: [item] })
+    if (!item.type.endsWith('List')) start++
   }
   return lists
 }
@@ -182,7 +208,9 @@ export function setMarkup(
     onItemPush: () => checkDepth(name, ++depth, depthMax),
     onItemPop: () => void depth--,
   }
-  const trees = orEmpty(blocksIn(parse(toHtml?.(source) ?? source, { treeAdapter }).childNodes, {}))
+  // Files from Windows often start with a byte order mark.
+  const text = source.replace(/^\ufeff/, '')
+  const trees = orEmpty(blocksIn(parse(toHtml?.(text) ?? text, { treeAdapter }).childNodes, {}))
   checkUrls(name, trees)
   const parsed = linesOf(trees).map(([line, block]) => {
     checkDepth(name, block.parents?.length ?? 0)

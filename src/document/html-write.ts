@@ -47,25 +47,43 @@ export function markHtml([name, tag]: (typeof markTags)[number], inner: string, 
   return `${startTag(tag, name === 'link' ? linkOf(first?.marks ?? {}) : {})}${inner}</${tag}>`
 }
 
-/** Prints spans. Neighbours with the same mark share one call of `wrap`. */
+/** Prints spans. Neighbours with the same mark share one call of `wrap`, and the longest mark is outermost. */
 export function nested(
   spans: readonly Span[],
   print: (spans: readonly Span[]) => string,
   wrap: typeof markHtml,
-  depth = 0,
+  marks: readonly (typeof markTags)[number][] = markTags,
 ): string {
-  const mark = markTags[depth]
-  if (!mark) return print(spans)
-  const groups: Span[][] = []
-  spans.forEach((span, i) => {
-    if (i === 0 || !valuesEqual(span.marks[mark[0]], spans[i - 1]?.marks[mark[0]])) groups.push([])
-    groups.at(-1)?.push(span)
-  })
-  const printed = groups.map(group => {
-    const inner = nested(group, print, wrap, depth + 1)
-    return group[0]?.marks[mark[0]] ? wrap(mark, inner, group) : inner
-  })
-  return printed.join('')
+  const isSame = (name: string, i: number): boolean => valuesEqual(spans[i]?.marks[name], spans[i - 1]?.marks[name])
+  const hasLinks = marks.some(([name]) => name === 'link')
+  const endOf = (name: string, from: number): number => {
+    let to = from + 1
+    while (to < spans.length && isSame(name, to)) to++
+    // A link stays in one piece.
+    while (name !== 'link' && hasLinks && to > from && spans[to]?.marks.link && isSame('link', to)) to--
+    return to
+  }
+  const marksAt = (i: number) => marks.filter(([name]) => spans[i]?.marks[name])
+  let printed = ''
+  for (let from = 0, to = 0; from < spans.length; from = to) {
+    // Code holds no other marks in Markdown, so it is innermost.
+    const isOuter = (i: number): boolean => marksAt(i).some(([name]) => name !== 'code')
+    let mark: (typeof marks)[number] | undefined
+    if (isOuter(from))
+      for (const other of marksAt(from)) {
+        const end = other[0] === 'code' ? from : endOf(other[0], from)
+        if (end > to) [mark, to] = [other, end]
+      }
+    else {
+      ;[mark] = marksAt(from)
+      do to++
+      while (to < spans.length && !isOuter(to) && marksAt(to)[0] === mark)
+    }
+    const group = spans.slice(from, to)
+    const others = marks.filter(other => other !== mark)
+    printed += mark ? wrap(mark, nested(group, print, wrap, others), group) : print(group)
+  }
+  return printed
 }
 
 /** Returns the HTML of a line's content. */

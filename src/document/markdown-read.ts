@@ -10,22 +10,36 @@ export function markdownParser(): MarkdownIt {
   // The parser drops content below `maxNesting`, so that must be deeper than what is refused later.
   const parser = markdownIt({ html: true, maxNesting: 500 } as object)
   // URLs are stored as they are written, and checked later.
-  Object.assign(parser, { validateLink: () => true, normalizeLink: (url: string) => url })
+  const asWritten = (url: string): string => url
+  Object.assign(parser, { validateLink: () => true, normalizeLink: asWritten, normalizeLinkText: asWritten })
   parser.core.ruler.before('inline', 'tasks', readTasks)
+  parser.core.ruler.push('tags', readTags)
   parser.core.ruler.push('images', showParagraphs)
   const code: MarkdownIt['renderer']['rules'][string] = (tokens, i) => {
     const { info = '', content = '' } = tokens[i] ?? {}
-    const language = info.trim().split(/\s/)[0] as string
+    const language = /^[\w#+.-]*/.exec(info.trim())?.[0] as string
     return `<pre><code class="language-${escaped(language)}">${escaped(content.replace(/\n$/, ''))}</code></pre>`
   }
-  const html: typeof code = (tokens, i) => {
-    const { content = '' } = tokens[i] ?? {}
-    // Text such as `List<string>` would vanish as an unknown element.
-    const isKnown = /^<(!--|\/?(a|b|br|code|del|em|i|img|ins|kbd|mark|s|small|span|strike|strong|sub|sup|u)[\s/>])/i
-    return isKnown.test(content) ? content : escaped(content)
-  }
-  Object.assign(parser.renderer.rules, { fence: code, code_block: code, html_inline: html, hardbreak: () => '<br>' })
+  Object.assign(parser.renderer.rules, { fence: code, code_block: code, hardbreak: () => '<br>' })
   return parser
+}
+
+/** Turns inline HTML into text, unless it is a known element that ends in its block. Otherwise `List<T>` vanishes, and `List<U>` underlines the rest. */
+function readTags({ tokens }: StateCore): void {
+  const known = /^<(\/?)(a|b|code|del|em|i|ins|kbd|mark|s|small|span|strike|strong|sub|sup|u)[\s/>]/
+  for (const { children } of tokens) {
+    const open: Record<string, { type: string }[]> = {}
+    for (const token of children ?? []) {
+      if (token.type !== 'html_inline' || /^<(!--|(br|img)[\s/>])/i.test(token.content)) continue
+      token.type = 'text'
+      const [, isEnd, tag] = known.exec(token.content.toLowerCase()) ?? []
+      if (!tag) continue
+      open[tag] ??= []
+      if (!isEnd) open[tag].push(token)
+      const start = isEnd && open[tag].pop()
+      if (start) start.type = token.type = 'html_inline'
+    }
+  }
 }
 
 function readTasks({ tokens }: StateCore): void {

@@ -80,7 +80,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
     const cells = rows.map(({ children: own = [] }, y) =>
       own.map(({ type, attrs, children }) => {
         const [only, other] = visible(children)
-        const isPlain = only && !other && !attrs && (type === 'tableHeader') === (y === 0)
+        const isPlain = only && !other && !attrs?.colspan && !attrs?.rowspan && (type === 'tableHeader') === (y === 0)
         // The parser would trim these spaces.
         return isPlain && !/^\s|\s$/.test(only.lines?.[0]?.text ?? '')
           ? simple(only)?.replaceAll('|', '\\|')
@@ -88,7 +88,9 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
       }),
     )
     if (cells.some(row => row.length === 0 || row.includes(undefined))) return undefined
-    const all = cells.toSpliced(1, 0, cells[0]?.map(() => '---') ?? [])
+    const rule = ({ attrs }: Tree): string =>
+      ({ left: ':---', center: ':---:', right: '---:' })[`${attrs?.align}`] ?? '---'
+    const all = cells.toSpliced(1, 0, rows[0]?.children?.map(rule) ?? [])
     return all.map(row => `| ${row.join(' | ')} |`).join('\n')
   }
 

@@ -8,11 +8,11 @@ import { isCell, squared } from '../edit/blocks-tables'
 import { type Tree, treesOf } from '../edit/blocks-tree'
 import { type FormatLine, isHidden } from './match'
 
-/** The marks with their HTML tags, outermost first. */
+/** The marks with their HTML tags. On the same text, they nest in this order, as Markdown reads `***a***`. */
 export const markTags = [
   ['link', 'a'],
-  ['bold', 'strong'],
   ['italic', 'em'],
+  ['bold', 'strong'],
   ['underline', 'u'],
   ['strike', 's'],
   ['code', 'code'],
@@ -36,13 +36,13 @@ const isWithin = (value: unknown, min: number, max: number): value is number =>
   Number.isInteger(value) && (value as number) >= min && (value as number) <= max
 
 function shapeOf({ type, attrs = {} }: Shape): Shape {
-  const { level, language, start, checked, colspan, rowspan, src, alt, title } = attrs
+  const { level, language, start, checked, colspan, rowspan, align, src, alt, title } = attrs
   if (type === 'orderedList' && start !== 1 && isWithin(start, 0, 1e8)) return { type, attrs: { start } }
   const known = compact<Values>({
     level: type === 'heading' && isWithin(level, 2, 6) && level,
     language: type === 'codeBlock' && /^[\w#+.-]+$/.test(textOf(language)) && language,
     checked: type === 'taskItem' && !!checked,
-    ...(isCell(type) && { colspan, rowspan }),
+    ...(isCell(type) && { colspan, rowspan, align: /^(left|center|right)$/.test(textOf(align)) && align }),
     ...(type === 'image' && { src: urlOf(src), alt: textOf(alt), title: textOf(title) }),
   })
   return compact<Shape>({ type, attrs: known })
@@ -74,15 +74,24 @@ function shownLine(line: Line, isCode = false): FormatLine {
   return { ...lineOf(spans, line.block), key: line, hidden }
 }
 
+/** Markdown aligns whole columns, so each cell under a plain header row shows the alignment of its header. */
+function alignedByColumn(rows: Tree[]): Tree[] {
+  const headers = rows[0]?.children ?? []
+  const hasSpans = rows.some(row => row.children?.some(({ attrs }) => attrs?.colspan || attrs?.rowspan))
+  if (hasSpans || headers.some(cell => cell.type !== 'tableHeader')) return rows
+  const aligned = (cell: Tree, x: number): Tree => compact<Tree>({ ...cell, attrs: headers[x]?.attrs })
+  return rows.map(row => (row.children ? { ...row, children: row.children.map(aligned) } : row))
+}
+
 /** Returns the blocks of stored lines. Unknown containers are left out, and unknown blocks become paragraphs or are hidden. */
-export function markupTrees(stored: readonly Line[], hidesEmpty: boolean): Tree[] {
+export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[] {
   const isParagraph = (tree: Tree): boolean => tree.type === 'paragraph'
   const hide = (tree: Tree): Tree => ({ ...tree, lines: (tree.lines ?? []).map(line => ({ ...line, isHidden: true })) })
 
   function blocksOf(trees: readonly Tree[]): Tree[] {
     const all = trees.flatMap(blockOf)
     const isLeftOut = (tree: Tree): boolean =>
-      isHidden(tree) || (hidesEmpty && isParagraph(tree) && !tree.lines?.[0]?.text)
+      isHidden(tree) || (isMarkdown && isParagraph(tree) && !tree.lines?.[0]?.text)
     // A container needs content, so one of its blocks shows as an empty paragraph.
     const shown = all.every(isLeftOut) ? Math.max(all.findIndex(isParagraph), 0) : -1
     return all.map((tree, i) => {
@@ -109,7 +118,8 @@ export function markupTrees(stored: readonly Line[], hidesEmpty: boolean): Tree[
         cells
           ? { type: 'tableRow', children: cells.map(cell => holding(cell, cell.children ?? [])) }
           : { type: 'tableRow', lines: own.map(line => shownLine(line)) }
-      return [{ type, children: squared(children).map(rowOf) }]
+      const rows = squared(children).map(rowOf)
+      return [{ type, children: isMarkdown ? alignedByColumn(rows) : rows }]
     }
     if (children) return type === 'blockquote' ? [holding(tree, children)] : children.flatMap(blockOf)
     if (type === 'codeBlock') return [{ ...shape, lines: lines.map(line => shownLine(line, true)) }]

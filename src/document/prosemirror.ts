@@ -13,6 +13,7 @@ import { shownLines } from '../edit/bindings/prosemirror-lines'
 import { translator } from '../edit/bindings/prosemirror-schema'
 import { type Line, lineOf } from '../edit/blocks-lines'
 import { type Tree, treesOf } from '../edit/blocks-tree'
+import { withLineFeeds } from '../edit/line-endings'
 import type { Receipt } from '../store/receipt'
 import { checkDepth, checkUrls, type DocumentOptions, documentOf } from './access'
 import { difference } from './difference'
@@ -112,9 +113,16 @@ export function setProseMirror(
   return write(difference(older, matched(older, treesIn(next, [])), format.isCode))
 }
 
+/** A document stores no carriage returns, as when a user pastes them. */
+function withOwnLineEndings(json: object): object {
+  const { text, content } = Object(json)
+  if (typeof text === 'string') return { ...json, text: withLineFeeds(text) }
+  return Array.isArray(content) ? { ...json, content: content.map(withOwnLineEndings) } : json
+}
+
 function parsed(name: string, schema: Schema, json: object): Node {
   try {
-    const node = schema.nodeFromJSON(json)
+    const node = schema.nodeFromJSON(withOwnLineEndings(json))
     if (node.type !== schema.topNodeType) throw new Error(`The top node must be ${schema.topNodeType.name}`)
     node.check()
     return node

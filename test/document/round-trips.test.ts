@@ -63,7 +63,9 @@ function expectSafe(html: string): void {
     )
     if (!('attrs' in node)) return
     for (const { name, value } of node.attrs) {
-      expect(name).toMatch(/^(href|src|alt|title|class|start|(col|row)span|type|disabled|checked|data-(type|checked))$/)
+      expect(name).toMatch(
+        /^(href|src|alt|title|class|align|start|(col|row)span|type|disabled|checked|data-(type|checked))$/,
+      )
       expect(/href|src/.test(name) && isScriptUrl(value)).toBe(false)
     }
     node.childNodes.forEach(visit)
@@ -75,7 +77,7 @@ test('hostile text adds no element, attribute or script URL to the HTML', () =>
   fc.assert(fc.asyncProperty(documents, async content => expectSafe(getHtml(await pageWith(content))))))
 
 test('malformed stored values are read safely, and kept', () => {
-  const names = ['level', 'language', 'start', 'checked', 'colspan', 'rowspan', 'src', 'alt', 'href', 'title']
+  const names = ['level', 'language', 'start', 'checked', 'colspan', 'rowspan', 'align', 'src', 'alt', 'href', 'title']
   const value = fc.oneof(fc.jsonValue({ maxDepth: 1 }), fc.constantFrom('" onload="a', ['javascript:a'], 3, '/a'))
   const attrs = fc.dictionary(fc.constantFrom(...names), value, { noNullPrototype: true })
   const types = [

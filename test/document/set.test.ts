@@ -33,7 +33,7 @@ const a = 1
 \`\`\`
 
 | Day | Km |
-| --- | --- |
+| :---: | ---: |
 | Mon | 40 |
 |  | a \\| b |
 
@@ -58,11 +58,48 @@ test.each([
   ['List<string> and <u>a</u><!-- b -->', 'List\\<string> and <u>a</u>\n'],
   ['- a\n- [X] b', '- a\n\n+ [x] b\n'],
   ['', ''],
+  ['\ufeff# a\r\n\r\nb\r\n', '# a\n\nb\n'],
+  ['List<U>, the <b> tag and </i>\n\n<B>a</B>', 'List\\<U>, the \\<b> tag and \\</i>\n\n**a**\n'],
+  ['1. a\n2. [x] b\n3. c', '1. a\n\n+ [x] b\n\n3. c\n'],
+  ['```js{1,3}\na\n```', '```js\na\n```\n'],
+  ['<https://a.b/c%20d>', '[https://a.b/c%20d](https://a.b/c%20d)\n'],
+  ['![a\nb](/c "d\ne")', '![a b](/c "d e")\n'],
 ])('the Markdown %j reads as %j', async (source, expected) => {
   expect(getMarkdown(await pageOf(source))).toBe(expected)
 })
 
+test.each(['*a **b** c*', '**a *b* c**', '***a***', '**[a](/b) c**', '[**a** b](/c)', '~~a **b** `c`~~', '*`a` b*'])(
+  'nested marks stay Markdown: %s',
+  async source => expect(getMarkdown(await pageOf(source))).toBe(`${source}\n`),
+)
+
+test('a link stays in one piece when another mark ends inside it', async () => {
+  const page = await pageWith([
+    ['a', { bold: true }],
+    ['b', { bold: true, link: '/l' }],
+    ['c', { link: '/l' }],
+  ])
+  expect(getHtml(page)).toBe('<p><strong>a</strong><a href="/l"><strong>b</strong>c</a></p>')
+})
+
+test('a column has the alignment of its header in Markdown, and a cell keeps its own until that changes', async () => {
+  const page = await pageWith()
+  setHtml(page, '<table><tr><th style="text-align: right">a<tr><td align="center">b<tr><td>c</table>')
+  const aligns = () => getHtml(page).match(/(?<=align=")\w+/g)
+  expect(getMarkdown(page)).toBe('| a |\n| ---: |\n| b |\n| c |\n')
+  setMarkdown(page, getMarkdown(page).replace('b', 'b!'))
+  expect(aligns()).toEqual(['right', 'center'])
+  setMarkdown(page, getMarkdown(page).replace('---:', ':---'))
+  expect(aligns()).toEqual(['left', 'left', 'left'])
+})
+
 test.each([
+  ['\ufeff<!doctype html><title>t</title><p>a', '<p>a</p>'],
+  ['<table><caption>a</caption><tr><td>b</table><table></table>', '<p>a</p><table><tr><td><p>b</p></td></tr></table>'],
+  ['<address>a</address><center>b</center>c', '<p>a</p><p>b</p><p>c</p>'],
+  ['<h2><div>a</div></h2>', '<h2>a</h2>'],
+  ['<b style="font-weight:normal"><p>a <b>b</b></p></b>', '<p>a <strong>b</strong></p>'],
+  ['<pre><div>a</div><div><br></div><div>b<style>c</style></div></pre>', '<pre><code>a\n\nb</code></pre>'],
   ['<div>\n  <p>\n a\n <b>b</b>\n</p>\n  c\n</div>', '<p>a <strong>b</strong></p><p>c</p>'],
   ['<title>t</title><p onclick="a()">a<script>b()</script><style>c</style></p>', '<p>a</p>'],
   ['<ul><li>a</li><ul><li>b</ul></ul>', '<ul><li><p>a</p><ul><li><p>b</p></li></ul></li></ul>'],
@@ -205,6 +242,13 @@ test('a schema whose top node holds text has one line', async () => {
   const json = { type: 'doc', content: [{ type: 'text', text: 'ab' }] }
   setProseMirror(page, flat, json)
   expect([getProseMirror(page, flat), page.value.text]).toEqual([json, 'ab'])
+})
+
+test('code with Windows line endings stays one block', async () => {
+  const page = await pageWith()
+  const json = { type: 'doc', content: [{ type: 'codeBlock', content: [{ type: 'text', text: 'a\r\nb' }] }] }
+  setProseMirror(page, schema, json)
+  expect([getMarkdown(page), setProseMirror(page, schema, json).operation]).toEqual(['```\na\nb\n```\n', undefined])
 })
 
 test('bad input throws and changes nothing', async () => {

@@ -113,12 +113,13 @@ function blocks(depth: number, container: string): fc.Arbitrary<Block> {
   )
   if (depth === 0) return leaves
   const inner = blocks(depth - 1, container)
-  const spans = valuesOf({ colspan: fc.constant(2), rowspan: fc.constant(2) })
+  const align = fc.constantFrom('left', 'center')
+  const spans = valuesOf({ colspan: fc.constant(2), rowspan: fc.constant(2), align })
   const row = (type: string) =>
     holding(
       'tableRow',
       none,
-      paragraph.map(only => ({ type, children: [only] })),
+      fc.tuple(paragraph, valuesOf({ align })).map(([only, attrs]) => ({ type, attrs, children: [only] })),
     )
   return fc.oneof(
     { arbitrary: leaves, weight: 6 },
