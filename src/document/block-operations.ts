@@ -4,12 +4,13 @@
 
 import { invariant, show } from '../core/base/error'
 import { isPlainObject, type Json } from '../core/codec/value'
-import { compact, paragraph, type Shape, type Values } from '../edit/blocks'
+import { compact, objectUnit, paragraph, type Shape, type Values } from '../edit/blocks'
 import { type Line, lineOf, type Span, sliced } from '../edit/blocks-lines'
 import { commonText } from '../edit/blocks-match'
 import { isCell, squared } from '../edit/blocks-tables'
 import type { Tree } from '../edit/blocks-tree'
 import { withLineFeeds } from '../edit/line-endings'
+import { checkFunction } from '../store/context'
 import { checkDepth, checkUrls } from './access'
 import { itemTypeOf } from './markup'
 import { type FormatLine, matchLines } from './match'
@@ -115,13 +116,23 @@ function plainLines(text: string): Line[] {
     .map(text => lineOf(text ? [{ text, marks: {} }] : [], paragraph))
 }
 
+/** Returns attributes without those that are null or undefined. */
+export function withoutNulls(values: object): Values {
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== null && value !== undefined))
+}
+
 /** Returns a line with another text. Kept text keeps its marks, and new text gets those that it replaces or follows. */
 function withText(line: Line, text: string): Line {
   let [from, to] = [0, 0]
   const spans = commonText(line.text, text).flatMap<Span>(([start, at, length]) => {
     const source = start > from ? from : Math.max(from - 1, 0)
     const { embed: _, ...marks } = sliced(line.spans, source, source + 1)[0]?.marks ?? {}
-    const added = at > to ? [{ text: text.slice(to, at), marks }] : []
+    // An object in rewritten text is the next one that was there.
+    const objects = sliced(line.spans, from, start).flatMap(span =>
+      (span.text.match(/\ufffc/g) ?? []).map(text => ({ ...span, text })),
+    )
+    const parts = text.slice(to, at).match(/\ufffc|[^\ufffc]+/g) ?? []
+    const added = parts.map(part => (part === objectUnit && objects.shift()) || { text: part, marks })
     ;[from, to] = [start + length, at + length]
     return [...added, ...sliced(line.spans, start, from)]
   })
@@ -161,6 +172,8 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
     const { attrs = {}, text = '', children = [] } = Object(change)
     const isValid = isPlainObject(change) && isPlainObject(attrs) && typeof text === 'string' && Array.isArray(children)
     refuseUnless(isValid, () => `expected a block such as { type, attrs, text }, got ${show(change)}.`)
+    const unknown = Object.keys(change as object).find(key => !/^(type|attrs|text|children)$/.test(key))
+    refuseUnless(!unknown, () => `a block has no property ${show(unknown)}. Use type, attrs, text or children.`)
     checkUrls(name, attrs)
   }
 
@@ -170,20 +183,29 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
       typeof content === 'string' ? { text: content } : Array.isArray(content) ? { children: content } : content
     checkChange(given)
     checkDepth(name, depth)
-    const { type = partOf(parent.type) ?? 'paragraph', attrs, text = '', children = [] } = given as Partial<Node>
+    const isHeader = parent.children.length > 0 && parent.children.every(cell => cell.type === 'tableHeader')
+    const fitting = isHeader ? 'tableHeader' : (partOf(parent.type) ?? 'paragraph')
+    const { type = fitting, attrs = {}, text = '', children = [] } = given as Partial<Node>
     checkFits(type, parent)
-    const shape = compact<Shape>({ type, attrs })
+    const shape = compact<Shape>({ type, attrs: withoutNulls(attrs) })
     refuseUnless(children.length === 0 || !(isText(type) || isAtom(type)), () => `a ${type} cannot have children.`)
     refuseUnless(!text || !isAtom(type), () => `a ${type} cannot have text.`)
+    // A copy of a block has its marks and inline objects.
+    const copied = ownLines.get(content as Node)?.map(line => lineOf(line.spans, paragraph))
+    if (copied) return [nodeOf(shape, [], copied)]
     if (type === 'codeBlock') return [nodeOf(shape, [], plainLines(text))]
     if (!isContainer(type) && children.length === 0) return plainLines(text).map(line => nodeOf(shape, [], [line]))
     const node = nodeOf(shape, [])
     node.children = (children.length > 0 ? children : [text]).flatMap(child => created(child, node, depth + 1))
+    refuseUnless(children.length === 0 || !text || text === node.text, () => {
+      return `a ${type} cannot have both text and children. Pass the text as its first child.`
+    })
     return [node]
   }
 
   function replace(parent: Node, index: number, count: number, nodes: Node[]): Node {
     for (const node of parent.children.slice(index, index + count)) parents.delete(node)
+    // A recipe may be looping over the old array.
     parent.children = parent.children.slice(0, index).concat(nodes, parent.children.slice(index + count))
     for (const node of nodes) adopt(node, parent)
     return nodes[0] as Node
@@ -237,6 +259,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
       return root.children
     },
     find(test) {
+      checkFunction('find', test)
       const found = (node: Node): Node | undefined => {
         for (const child of node.children) {
           const match = test(child) ? child : found(child)
@@ -280,8 +303,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
         refuseUnless(isAlike, () => `cannot turn a ${node.type} into a ${type}. Use wrap, unwrap or remove.`)
         if (part && part !== was) for (const item of node.children) Object.assign(item, { type: part, attrs: {} })
       }
-      const entries = Object.entries({ ...kept, ...attrs }).filter(([, value]) => value !== null && value !== undefined)
-      Object.assign(node, { type, attrs: Object.fromEntries(entries) })
+      Object.assign(node, { type, attrs: withoutNulls({ ...kept, ...attrs }) })
       // Only code has several lines in one block.
       const lines = ownLines.get(node) ?? []
       if (type === 'codeBlock' || lines.length < 2) return

@@ -10,6 +10,7 @@ import { type Line, lineOf, type Span } from '../edit/blocks-lines'
 import { type Tree, treesOf } from '../edit/blocks-tree'
 import { withLineFeeds } from '../edit/line-endings'
 import { checkDepth } from './access'
+import { withoutNulls } from './block-operations'
 
 type Op = { readonly insert: unknown; readonly attributes?: Values }
 
@@ -21,9 +22,6 @@ function opsOf(name: string, text: YText): Op[] {
   })
   return ops
 }
-
-const withoutNulls = (values: object): Values =>
-  Object.fromEntries(Object.entries(values).filter(([, value]) => value !== null && value !== undefined))
 
 /** Splits spans at their line feeds. */
 function linesFor(spans: readonly Span[]): Line[] {

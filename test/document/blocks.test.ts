@@ -17,6 +17,30 @@ test.each<[string, string, (page: BlocksEdit) => unknown, string]>([
   ['insert into a quote', '> a', page => page.append('x\ny', at(page, 'blockquote')), '> a\n>\n> x\n>\n> y'],
   ['append a row', table, page => page.append(['3', '4'], at(page, 'table')), `${table}\n| 3 | 4 |`],
   ['append a short row', table, page => page.append('3', at(page, 'table')), `${table}\n| 3 |  |`],
+  [
+    'append a column',
+    table,
+    page => at(page, 'table').children.map(row => page.append('x', row)),
+    '| A | B | x |\n| --- | --- | --- |\n| 1 | 2 | x |',
+  ],
+  [
+    'move a block',
+    '- a **b** ![c](/d)\n\ne',
+    page => page.append(at(page, 'bulletList')) && page.remove(at(page, 'bulletList')),
+    'e\n\n- a **b** ![c](/d)',
+  ],
+  [
+    'rewrite the text around an image',
+    'one two ![c](/d) three four',
+    page => page.update(at(page, 'paragraph'), { text: 'quite unlike \ufffc anything before' }),
+    'quite unlike ![c](/d) anything before',
+  ],
+  [
+    'leave out an attribute',
+    '',
+    page => page.append({ type: 'heading', attrs: { level: undefined as never }, text: 'a' }),
+    '# a',
+  ],
   ['append a second list', '- a', page => page.append({ type: 'bulletList', text: 'b' }), '- a\n\n+ b'],
   ['fill an empty document', '', page => page.append({ type: 'heading', text: 'a' }), '# a'],
   [
@@ -82,6 +106,9 @@ test.each<[string, (page: BlocksEdit) => unknown]>([
   ['cannot store this content', page => page.append({ attrs: { at: new Map() as never } })],
   ['expected a block such as', page => page.append(7 as never)],
   ['expected a block of this recipe', page => page.remove({ ...at(page, 'paragraph') })],
+  ['no property "level"', page => page.append({ type: 'heading', level: 2 } as never)],
+  ['both text and children', page => page.append({ type: 'blockquote', text: 'a', children: ['b'] })],
+  ['find needs a function', page => page.find('a' as never)],
   ['no block passes', page => at(page, 'table')],
   ['must not be async', async () => {}],
 ])('refuses, and changes nothing: %s', async (message, recipe) => {
