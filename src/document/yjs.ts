@@ -7,6 +7,7 @@
 import {
   AbstractType,
   applyUpdate,
+  applyUpdateV2,
   ContentType,
   Doc,
   encodeStateAsUpdate,
@@ -59,7 +60,7 @@ type Path = readonly (string | number)[]
 /**
  * Copies the content of a Yjs document into the fields of a store. Fields that were written before are skipped.
  *
- * @param source A `Y.Doc`, or the bytes of `Y.encodeStateAsUpdate`.
+ * @param source A `Y.Doc`, or the bytes of `Y.encodeStateAsUpdate` or `Y.encodeStateAsUpdateV2`.
  * @throws InvariantError if part of the document has no field or does not fit it. Nothing is written then.
  *
  * @example
@@ -135,7 +136,10 @@ function isUnwritten({ context, place }: StoreField): boolean {
 function copyOf(source: Doc | Uint8Array): Doc {
   const doc = new Doc()
   try {
-    applyUpdate(doc, ArrayBuffer.isView(source) ? source : encodeStateAsUpdate(source))
+    const update = ArrayBuffer.isView(source) ? source : encodeStateAsUpdate(source)
+    // The second format starts with 0. In the first, that means no content, so it would be read as an empty document.
+    const apply = update === source && update[0] === 0 && update.length > 2 ? applyUpdateV2 : applyUpdate
+    apply(doc, update)
   } catch (error) {
     const message = `importYjs: expected a Y.Doc or the bytes of Y.encodeStateAsUpdate, got ${show(source)}.`
     throw new InvariantError('argument', message, error)

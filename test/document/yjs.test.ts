@@ -227,9 +227,19 @@ test.each<[string, (doc: Y.Doc) => unknown]>([
   expect(store.value).toBe(before)
 })
 
+test('an update in the second format of Yjs is imported, and an empty one imports nothing', async () => {
+  const store = await opened(fields)
+  for (const encode of [Y.encodeStateAsUpdate, Y.encodeStateAsUpdateV2])
+    expect(importYjs(store, encode(new Y.Doc())).imported).toEqual([])
+  expect(importYjs(store, Y.encodeStateAsUpdateV2(nested())).imported).toHaveLength(4)
+  expect(store.note.value).toBe('tea\n')
+})
+
 test('bad arguments and incomplete updates are refused', async () => {
   const [doc, store] = [nested(), await opened(fields)]
   const known = Y.encodeStateVector(doc)
+  doc.getText('note').delete(0, 1)
+  expect(() => importYjs(store, Y.encodeStateAsUpdate(doc, known)), 'only deletions').toThrow('importYjs:')
   doc.getText('note').insert(0, 'a')
   expect(() => importYjs(store, Y.encodeStateAsUpdate(doc, known))).toThrow('updates that are missing')
   expect(() => importYjs(store, new Uint8Array([9, 9]))).toThrow('expected a Y.Doc or the bytes')
