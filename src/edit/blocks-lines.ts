@@ -55,14 +55,15 @@ export function lineAt(lines: readonly Line[], position: number): readonly [inde
 
 /** Returns the spans between two offsets. */
 export function sliced(spans: readonly Span[], from: number, to: number): Span[] {
-  let end = 0
-  return spans.flatMap(({ text, marks }) => {
-    const start = end
-    end += text.length
-    return Math.max(from, start) < Math.min(to, end)
-      ? { text: text.slice(Math.max(from - start, 0), to - start), marks }
-      : []
-  })
+  const parts: Span[] = []
+  let start = 0
+  for (const { text, marks } of spans) {
+    if (start >= to) break
+    if (Math.max(from, start) < Math.min(to, start + text.length))
+      parts.push({ text: text.slice(Math.max(from - start, 0), to - start), marks })
+    start += text.length
+  }
+  return parts
 }
 
 /**

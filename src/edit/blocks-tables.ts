@@ -32,6 +32,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     (most, { children: cells }) => (singles(cells) > singles(most) ? cells : most),
     [],
   )
+  const plainColumns = singles(columns) === columns.length ? columns : []
   const span = (value: unknown, max: number): number =>
     Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
   /** For each column, the first row that no cell covers yet. */
@@ -43,8 +44,9 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
       const { colspan: wanted, rowspan: height, colwidth, ...others } = cell.attrs ?? {}
       const isTaken = (across: number, down: number): boolean =>
         isRagged &&
-        (x + across >= columns.length ||
-          !!rows[y + down]?.children.some(({ id }) => id && id === columns[x + across]?.id))
+        !!rows[y + down]?.children.some(
+          other => other.id && other !== cell && [cell.id, plainColumns[x + across]?.id].includes(other.id),
+        )
       let [colspan, rowspan] = [1, 1]
       while (isCovered(x)) x++
       while (colspan < span(wanted, colspanMax) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++

@@ -79,6 +79,7 @@ export const laws = {
     ['the line after a deleted one', lines, e => e.deleteLine('milk'), e => e.type('end', 0, 'X'), 'one / Xend'],
     ['a deleted row', table, e => e.deleteRow('10'), e => e.type('20', 2, '5'), '| 5 / 30 | 40 / end'],
     ['a deleted last row', table, e => e.deleteRow('30'), e => e.type('40', 2, '5'), '10 | 20 / | 5 / end'],
+    ['a deleted row that ends the document', table.replace('<p>end</p>', ''), e => e.deleteRow('30'), e => e.type('40', 2, '5'), '10 | 20 / | 5 /', '10 | 20 / | 5 / /'],
     ['a deleted column', table, e => e.deleteColumn('10'), e => e.type('30', 2, '5'), '| 20 / 5 | 40 / end'],
     ['a cell merged from above', table, e => e.mergeCells('10', '30'), e => e.type('30', 2, '5'), '10, 30 | 20 / 5 | 40 / end', '10, 305 | 20 / 40 / end'],
     ['a cell merged from the left', table, e => e.mergeCells('10', '20'), e => e.type('20', 2, '5'), '10, 205 / 30 | 40 / end'],

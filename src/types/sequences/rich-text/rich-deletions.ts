@@ -79,7 +79,8 @@ export function unmarkDeleted(scope: Scope<RichTextState>, start: number, end: n
     if (!mark) continue
     const lineEnd = Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible)
     // It ranks just above that mark, so that a concurrent deletion of the line still counts.
-    writeTight(scope, text, lineFeedFrom(text, from - 1, -1) + 1, lineEnd, deletedName, null, mark.stamp + 1)
+    const stamp = Math.min(mark.stamp + 1, scope.stamp)
+    writeTight(scope, text, lineFeedFrom(text, from - 1, -1) + 1, lineEnd, deletedName, null, stamp)
   }
 }
 

@@ -33,14 +33,11 @@ export function repairsNear(state: RichTextState, first: number, last: number, o
   }
   /** Brings back the deleted line feed at an anchor, if that is at `index` and inside a line. */
   const restore = (after: Anchor | null, index: number, block: Json | undefined): void => {
-    if (
-      after &&
-      index > at &&
-      index < text.root.visible &&
-      indexOfAnchor(text, after) === index &&
-      !isLineStart(text, index)
-    )
-      push(index, { insert: '\n', marks: block && block !== true ? { block } : {}, line: dotText(after), after })
+    const hasBlock = block && block !== true
+    // Editors end the last line themselves, as a paragraph.
+    const isNeeded = index > at && (index < text.root.visible || hasBlock) && !isLineStart(text, index)
+    if (after && isNeeded && indexOfAnchor(text, after) === index)
+      push(index, { insert: '\n', marks: hasBlock ? { block } : {}, line: dotText(after), after })
   }
   for (const { from, to, winners } of formatsNear(state, start, end)) {
     const deleted = opNamed(winners, deletedName)
