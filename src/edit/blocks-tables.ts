@@ -14,6 +14,14 @@ export function isCell(type: string | undefined): boolean {
   return type === 'tableCell' || type === 'tableHeader'
 }
 
+function span(value: unknown, max = colspanMax): number {
+  return Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
+}
+
+function hasRowspans(rows: readonly Tree[]): boolean {
+  return rows.some(row => row.children?.some(cell => cell.attrs?.rowspan))
+}
+
 type Row = Tree & { children: Tree[] }
 
 /** Returns the children of a table as rows of equal width, without overlapping cells. Missing cells hold a filler. */
@@ -33,8 +41,6 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     [],
   )
   const plainColumns = singles(columns) === columns.length ? columns : []
-  const span = (value: unknown, max: number): number =>
-    Number.isInteger(value) ? Math.max(Math.min(value as number, max), 1) : 1
   /** For each column, the first row that no cell covers yet. */
   const free: number[] = []
   const widths = rows.map((row, y) => {
@@ -49,7 +55,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
         )
       let [colspan, rowspan] = [1, 1]
       while (isCovered(x)) x++
-      while (colspan < span(wanted, colspanMax) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
+      while (colspan < span(wanted) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
       while (
         rowspan < span(height, rows.length - y) &&
         !Array.from({ length: colspan }).some((_, i) => isTaken(i, rowspan))
@@ -68,7 +74,7 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   })
   // A cell that was merged into another comes back if someone typed in it. The merged cell then gives way.
   if (!isRagged && widths.some(width => width !== widths[0])) return squared(children, true)
-  const hasSpans = rows.some(row => row.children.some(cell => cell.attrs?.rowspan))
+  const hasSpans = hasRowspans(rows)
   return rows.map(({ children: cells, lines, ...row }, y) => {
     let x = 0
     for (let width = widths[y] as number; width < Math.max(free.length, 1); width++) {
@@ -113,14 +119,15 @@ export function tableIds(
   storedId: (line: Line, depth: number) => string | undefined,
 ): Map<Line, string[]> {
   const ids = new Map<Line, string[]>()
+  /** Returns the ids that trees have. Those of cells are listed by column. */
   const kept = (siblings: readonly Tree[], depth: number): (string | undefined)[] => {
     const used = new Set<unknown>([undefined])
-    return siblings.map(tree => {
+    return siblings.flatMap(tree => {
       const all = linesIn(tree).map(line => storedId(line, depth))
       // A row prefers its middle line, since its outer cells may be strays. A merged cell keeps its first column.
       const id = [all[isCell(tree.type) ? 0 : all.length >> 1], ...all].find(id => !used.has(id))
       used.add(id)
-      return id
+      return Array.from({ length: span(tree.attrs?.colspan) }, (_, i) => (i ? undefined : id))
     })
   }
   const visit = (
@@ -130,10 +137,14 @@ export function tableIds(
     rows: (typeof own)[],
   ): void => {
     const inner = siblings.map(tree => kept(tree.children ?? [], path.length + 1))
-    siblings.forEach(({ type, children, lines = [] }, i) => {
-      if (isCell(type)) own[i] ??= rows.find(row => row[i] && !own.includes(row[i]))?.[i]
-      if (isCell(type) || type === 'table' || type === 'tableRow') own[i] ??= Math.random().toString(36).slice(2, 8)
-      if (children) visit(children, [...path, own[i] ?? ''], inner[i] ?? [], inner)
+    // Under a cell from above, a position does not tell the column. New cells then get ids of their own.
+    const lenders = hasRowspans(siblings) ? [] : inner
+    let x = 0
+    siblings.forEach(({ type, attrs, children, lines = [] }, i) => {
+      if (isCell(type)) own[x] ??= rows.find(row => row[x] && !own.includes(row[x]))?.[x]
+      if (isCell(type) || type === 'table' || type === 'tableRow') own[x] ??= Math.random().toString(36).slice(2, 8)
+      if (children) visit(children, [...path, own[x] ?? ''], inner[i] ?? [], lenders)
+      x += span(attrs?.colspan)
       if (path.some(Boolean)) for (const line of lines) ids.set(line, path)
     })
   }
