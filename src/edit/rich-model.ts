@@ -14,7 +14,7 @@ import type { Repair } from '../types/sequences/rich-text/rich-repairs'
 import type { RichTextState } from '../types/sequences/rich-text/rich-state'
 import { lineFeedFrom, unitIn } from '../types/sequences/text/pairs'
 import { asSet, type Values } from './blocks'
-import { type Changes, changedRange, newLength, oldLength, total } from './changes'
+import { type Changes, newLength, oldLength, total } from './changes'
 import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-model'
 
 /**
@@ -68,7 +68,7 @@ export function richModel(
       const isMarked = richChanges
         ? writeMarks(edit, changes, isSupported, setMark)
         : changes.every(step => Object.values(marksOf(step)).every(value => value === null))
-      tools?.trackLines(edit, before, changes, ...changedRange(changes))
+      tools?.trackLines(edit, before, changes)
       return isExact && isMarked
     }
 

@@ -83,6 +83,45 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
   eachInOrder: typeof eachSorted,
 ): DotMapParts<Key, State<Child>> {
   type S = State<Child>
+  return {
+    ...partsWithoutCodec<Key, Child>(child),
+    write(writer, state) {
+      let previous: Key | undefined
+      const one = (part: S, key: Key): void => {
+        writer.beginTuple()
+        writer.key(key, previous)
+        child.write(writer, part)
+        writer.end()
+        previous = key
+      }
+      writer.beginList(state.size)
+      if (writer.anyOrder) champEach(state, one)
+      else eachInOrder(state, one)
+      writer.end()
+    },
+    read(reader) {
+      let previous: Scalar | undefined
+      const keys: Key[] = []
+      const parts = reader.list(() =>
+        reader.tuple(() => {
+          const key = reader.key(previous) as Key
+          if (!isKey(key)) reader.refuse('a key of the right type', key)
+          previous = key
+          keys.push(key)
+          const part = child.read(reader) as S
+          return part === child.bottom ? reader.refuse('a non-empty entry', key) : part
+        }),
+      )
+      return champFrom(keys, parts)
+    },
+  }
+}
+
+/** Returns the members of a map that has an encoding of its own. */
+export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrdt>(
+  child: Child,
+): Omit<DotMapParts<Key, State<Child>>, 'write' | 'read'> {
+  type S = State<Child>
   const none = child.bottom as S
   const bottom = emptyChamp<Key, S>()
   const keep = (state: S): S | undefined => (state === none ? undefined : state)
@@ -98,7 +137,7 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
     cell: child,
     bottom,
     join(a, b, seenByA, seenByB, owner, visit) {
-      if (b.size === 1 && touchesOnlyNamed(seenByB) && seenByA.names !== true) {
+      if (b.size === 1 && touchesOnlyNamed(seenByB) && !seenByA.names) {
         // A delta of one entry: one path of `a`, in place when a transient builder owns it.
         const key = b.slots[0] as Key
         const theirs = b.slots[1] as S
@@ -109,18 +148,13 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
           owner,
         )
       }
+      const both = (ours: S, theirs: S): S | undefined => keep(child.join(ours, theirs, seenByA, seenByB, null) as S)
       return joinChamps(a, b, {
-        both: (ours, theirs) => keep(child.join(ours, theirs, seenByA, seenByB, null) as S),
+        both,
         // A key that one side lacks holds bottom there. It is looked into where the other side's absence may remove it,
         // or where its own side names removals of dots of its own, which a state does not keep.
-        onlyA:
-          touchesOnlyNamed(seenByB) && seenByA.names !== true
-            ? null
-            : ours => keep(child.join(ours, none, seenByA, seenByB, null) as S),
-        onlyB:
-          touchesOnlyNamed(seenByA) && seenByB.names !== true
-            ? null
-            : theirs => keep(child.join(none, theirs, seenByA, seenByB, null) as S),
+        onlyA: touchesOnlyNamed(seenByB) && !seenByA.names ? null : ours => both(ours, none),
+        onlyB: touchesOnlyNamed(seenByA) && !seenByB.names ? null : theirs => both(none, theirs),
         looksIntoShared: !keepsShared(seenByA, seenByB),
         visit,
       })
@@ -138,9 +172,9 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
       return false
     },
     compact: (state, horizon) => mapped(state, part => child.compact(part, horizon) as S),
-    ...(child.withoutHistory === undefined
-      ? {}
-      : { withoutHistory: (state: DotMap<Key, S>) => mapped(state, part => child.withoutHistory?.(part) as S) }),
+    ...(child.withoutHistory && {
+      withoutHistory: (state: DotMap<Key, S>) => mapped(state, part => child.withoutHistory?.(part) as S),
+    }),
     since(newer, older, gap) {
       const keys: Key[] = []
       const parts: S[] = []
@@ -157,35 +191,6 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
       if (older.size === 0) champEach(newer, onlyA)
       // The join only pairs the entries. Its result is `newer` again.
       else joinChamps(newer, older, { both: compare, onlyA, onlyB, looksIntoShared: gap.resend })
-      return champFrom(keys, parts)
-    },
-    write(writer, state) {
-      let previous: Key | undefined
-      const one = (part: S, key: Key): void => {
-        writer.beginTuple()
-        writer.key(key, previous)
-        child.write(writer, part)
-        writer.end()
-        previous = key
-      }
-      writer.beginList(state.size)
-      if (writer.anyOrder === true) champEach(state, one)
-      else eachInOrder(state, one)
-      writer.end()
-    },
-    read(reader) {
-      let previous: Scalar | undefined
-      const keys: Key[] = []
-      const parts = reader.list(() =>
-        reader.tuple(() => {
-          const key = reader.key(previous) as Key
-          if (!isKey(key)) reader.refuse('a key of the right type', key)
-          previous = key
-          keys.push(key)
-          const part = child.read(reader) as S
-          return part === none ? reader.refuse('a non-empty entry', key) : part
-        }),
-      )
       return champFrom(keys, parts)
     },
   }

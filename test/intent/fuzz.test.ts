@@ -1,7 +1,8 @@
 // @vitest-environment happy-dom
 
-// Random commands in one editor, against typing in another.
+// Random commands in one editor, against typing in another and against undo.
 
+import { editing, undoOf } from 'meldkit/edit'
 import { expect, test } from 'vitest'
 import { seededDice } from '../editors/support/dice'
 import { byDepth } from '../support/depth'
@@ -55,4 +56,30 @@ test.each(seeds)('an undo leaves the typing of others in its own lines, seed %i'
   const lines = view.state.doc.textBetween(0, view.state.doc.content.size, '\n').split('\n').filter(Boolean)
   expect(lines.toSorted(), result).toEqual([...typed, ...letters.map(word)])
   expect(ann.lines()).toEqual(lines)
+})
+
+test.each(seeds)('undo and redo walk through the documents of one user, seed %i', async seed => {
+  const dice = seededDice(seed)
+  const start = '<h1>abc</h1><p>def</p><h2>ghi</h2><blockquote>jkl</blockquote><p>mno</p><p>pqr</p>'
+  const { a, ann, exchange } = await users(start, (['tiptap', 'lexical', 'quill'] as const)[seed % 3])
+  const history = undoOf(a, ['page'])
+  const past = [{ value: a.page.value, shown: await exchange() }]
+  for (let step = 0; step < 8; step++) {
+    const [first, ...later] = ann.lines() as [string, ...string[]]
+    const line = dice.pick([first, ...later])
+    const enter = () => ann.enter(line, dice.below(line.length + 1))
+    const restore = () => editing(a.page).reconcile(dice.pick(past).value)
+    const joins = later.length > 0 ? [() => ann.join(dice.pick(later)), () => ann.deleteLine(dice.pick(later))] : []
+    const before = a.page.value
+    dice.pick([enter, enter, restore, () => ann.heading(line), () => ann.quote(line), ...joins, ...joins])()
+    const shown = await exchange()
+    if (shown !== past.at(-1)?.shown) past.push({ value: a.page.value, shown })
+    // The outline hides some changes, which are steps for undo all the same.
+    else if (JSON.stringify(a.page.value) !== JSON.stringify(before)) history.undo()
+  }
+  for (const direction of ['undo', 'redo', 'undo'] as const)
+    for (const { shown } of (direction === 'undo' ? past.toReversed() : past).slice(1)) {
+      history[direction]()
+      expect(await exchange(), direction).toBe(shown)
+    }
 })

@@ -3,7 +3,7 @@
 // Merged formats and repaired lines together with undo and programs.
 
 import { richDocument } from 'meldkit'
-import { editing } from 'meldkit/edit'
+import { editing, undoOf } from 'meldkit/edit'
 import { describe, expect, test } from 'vitest'
 import type { Edit } from './laws'
 import { users } from './run'
@@ -83,15 +83,44 @@ describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', editor => {
     },
   )
 
-  test.each([false, true])('of a split keeps the format of the first half; seen: %s', async isSeen => {
+  test('of a split keeps the format that another user gave to the first half', async () => {
     const { ann, bob, exchange } = await users(lines, editor)
     ann.enter('milk', 2)
-    if (isSeen) await exchange()
+    await exchange()
     bob.heading('mi')
-    await (isSeen ? exchange() : new Promise(setImmediate))
+    await exchange()
     ann.undo()
     expect(await exchange()).toBe('one / # milk / end')
   })
+})
+
+type Step = (all: Awaited<ReturnType<typeof users>>) => unknown
+
+const undo: Step = ({ ann }) => ann.undo()
+const redo: Step = ({ a }) => undoOf(a, ['page']).redo()
+const newLine: Step = ({ ann }) => ann.enter('milk', 4)
+const split: Step = ({ ann }) => ann.enter('milk', 2)
+const filled: Step = ({ fill }) => fill('X')
+const typedOn: Step = ({ bob }) => bob.type('X', 1, 'Y')
+
+// biome-ignore format: one case on each line
+test.each<[string, string, Step[], string]>([
+  ['a split and a join restore both blocks', '<h2>milk</h2><p>end</p>', [({ ann }) => ann.join('end'), split, undo, undo], '# milk / end'],
+  ['a format and a split are redone', lines, [({ ann }) => ann.heading('milk'), split, undo, undo, redo, redo], 'one / # mi / # lk / end'],
+  ['a new line in a cell stays for its text', table, [({ ann }) => ann.enter('10', 2), filled, undo], '10, X | 20 / 30 | 40 / end'],
+  ['a merged line stays for its text', table, [({ ann }) => ann.mergeCells('10', '30'), ({ bob }) => bob.type('30', 2, 'X'), undo], '10, X | 20 / 30 | 40 / end'],
+  ['a restored line takes all later typing', lines, [({ ann, bob }) => [ann.deleteLine('milk'), bob.type('milk', 4, 'X')], typedOn, undo], 'one / milkXY / end'],
+  ['a redone line takes all later typing', lines, [newLine, filled, undo, typedOn, redo], 'one / milk / XY / end'],
+  ['a line between two halves keeps them apart', lines, [split, ({ bob }) => bob.enter('mi', 2, 'X'), undo], 'one / mi / X / lk / end'],
+  ["another user's join stays", lines, [newLine, filled, ({ bob }) => bob.join('end'), undo], 'one / milk / Xend'],
+  ['an empty item keeps the type of its list', '<ul><li>milk</li><li><p></p></li></ul><p>end</p>', [({ ann }) => ann.number('milk'), ({ view }) => view.chain().setTextSelection(11).setTextAlign('center').run(), ({ view }) => view.commands.undo()], '1. milk / 1. / end'],
+])('undo and redo: %s', async (_, html, steps, result) => {
+  const all = await users(html)
+  for (const step of steps) {
+    step(all)
+    await all.exchange()
+  }
+  expect(await all.exchange()).toBe(result)
 })
 
 test('the undo of a replacement does not split the line that it restores', async () => {

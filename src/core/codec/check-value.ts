@@ -82,30 +82,11 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
       if (!isWellFormed(value)) refuse(`the ill-formed text ${show(value)}`, value, 'Use text.toWellFormed()')
     } else if (typeof value === 'number') {
       if (!Number.isFinite(value)) refuse(String(value), value, 'Use a finite number or null')
-    } else if (Array.isArray(value))
-      within(value, () => {
-        // Not forEach, which leaves holes out.
-        for (let i = 0; i < value.length; i++)
-          step(i, () => (i in value ? search(value[i]) : refuse('a hole of a sparse array', undefined)))
-      })
-    else if (isPlainObject(value))
-      within(value, () => {
-        const record = value as Readonly<Record<string, unknown>>
-        for (const key of Object.keys(record).sort())
-          step(key, () =>
-            isWellFormed(key) ? search(record[key]) : refuse('an ill-formed key', key, 'Use key.toWellFormed()'),
-          )
-      })
+    } else if (Array.isArray(value) || isPlainObject(value)) searchWithin(value as Record<string, unknown>)
     else if (value !== null && typeof value !== 'boolean' && !isBytes(value)) refuse(kindOf(value), value)
   }
 
-  function step(key: string | number, look: () => void): void {
-    path.push(key)
-    look()
-    path.pop()
-  }
-
-  function within(value: unknown, look: () => void): void {
+  function searchWithin(value: Readonly<Record<string, unknown>>): void {
     const first = above.indexOf(value)
     if (first >= 0) {
       const target = first === 0 ? 'the whole value' : `\`${pathText(path.slice(0, first))}\``
@@ -114,7 +95,14 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
     if (above.length === depthMax) refuse(`more than ${depthMax} levels of nesting`, value, 'Use a flatter value')
     if (--left < 0) refuse(`more than ${valueSizeMax} arrays and records`, value, 'Split the value')
     above.push(value)
-    look()
+    // The keys of an array include its holes.
+    for (const key of Array.isArray(value) ? value.keys() : Object.keys(value).sort()) {
+      path.push(key)
+      if (!(key in value)) refuse('a hole of a sparse array', undefined)
+      if (!isWellFormed(`${key}`)) refuse('an ill-formed key', key, 'Use key.toWellFormed()')
+      search(value[key])
+      path.pop()
+    }
     above.pop()
   }
 

@@ -33,10 +33,11 @@ function sliceOf(node: AnyChamp, from: number, upTo: number): AnyChamp {
   for (let bits = dataMap | node.nodeMap; bits !== 0; bits &= bits - 1) {
     const bit = bits & -bits
     if (dataMap & bit) {
-      const isIn = dataAt / 2 >= from && dataAt / 2 < upTo
-      if (isIn) pairs.push(slots[dataAt], slots[dataAt + 1])
-      if (isIn) data |= bit
-      size += isIn ? 1 : 0
+      if (dataAt / 2 >= from && dataAt / 2 < upTo) {
+        pairs.push(slots[dataAt], slots[dataAt + 1])
+        data |= bit
+        size++
+      }
       dataAt += 2
       continue
     }
@@ -45,10 +46,13 @@ function sliceOf(node: AnyChamp, from: number, upTo: number): AnyChamp {
     place += below.size
     size += part.size
     // A lone entry stands in the node itself: that is the canonical form.
-    if (part.size === 1) pairs.push(part.slots[0], part.slots[1])
-    else if (part.size > 1) nodes.push(part)
-    if (part.size === 1) data |= bit
-    else if (part.size > 1) sub |= bit
+    if (part.size === 1) {
+      pairs.push(part.slots[0], part.slots[1])
+      data |= bit
+    } else if (part.size > 1) {
+      nodes.push(part)
+      sub |= bit
+    }
   }
   return champNode(data, sub, [...pairs, ...nodes], size, null)
 }

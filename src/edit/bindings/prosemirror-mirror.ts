@@ -6,6 +6,7 @@
 
 import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
 import type { EditorState, Transaction } from 'prosemirror-state'
+import { spliced } from '../../core/collections/search'
 import { paragraph } from '../blocks'
 import { editOf } from '../blocks-edit'
 import { changedLines, filler, type Line, lineAt, lineStart, withoutFillers } from '../blocks-lines'
@@ -66,8 +67,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
 
   function update(from: number, to: number, stored: Line[], now: ShownLine[], growth: number): void {
     for (let i = to; i < shown.length; i++) (shown[i] as ShownLine).at += growth
-    lines = spliced(lines, from, to, stored)
-    shown = spliced(shown, from, to, now)
+    lines = replaced(lines, from, to, stored)
+    shown = replaced(shown, from, to, now)
   }
 
   /** Shows `changed` in place of some lines. */
@@ -239,8 +240,8 @@ function changedRange({ steps, docs, before }: Transaction): readonly [number, n
 }
 
 /** Replaces items, in place if it is one for one. */
-function spliced<T>(all: T[], from: number, to: number, items: readonly T[]): T[] {
-  if (to - from !== 1 || items.length !== 1) return all.slice(0, from).concat(items, all.slice(to))
+function replaced<T>(all: T[], from: number, to: number, items: readonly T[]): T[] {
+  if (to - from !== 1 || items.length !== 1) return spliced(all, from, to, items)
   all[from] = items[0] as T
   return all
 }

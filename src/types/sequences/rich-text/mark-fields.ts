@@ -5,6 +5,7 @@
  * note's base with all patches. If the winning whole value has no note, a program or an earlier release wrote it, and it counts alone.
  * See docs/internals/editors.md for the names of these operations.
  */
+import { dotText } from '../../../core/clock/dot'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../core/codec/value'
 import { labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 
@@ -28,8 +29,9 @@ export function originOf(ops: readonly MarkEntry[], name: string): Origin {
   const note = whole && ops.find(({ value }) => Object(value?.value)[1] === labelOf(whole))?.value
   const line = textOf(named(separator + name)?.value?.value) || note?.name.slice(name.length + 1)
   const base = note && (named(name + separator + line)?.value?.value as Json[] | undefined)
-  // A new line needs no note: it has the timestamp 0.
-  return base ? [line, base[0], true] : [line, fieldsOf(name, whole?.value?.value ?? null), whole?.stamp === 0]
+  // A new line needs no note: it has the timestamp 0, and names its line feed.
+  const isNew = whole?.stamp === 0 || (whole?.value?.start && labelOf(whole) === dotText(whole.value.start))
+  return base ? [line, base[0], true] : [line, fieldsOf(name, whole?.value?.value ?? null), !!isNew]
 }
 
 /** Applies the patches that are meant for a line, or for any line. */

@@ -41,8 +41,8 @@ export function mergeMark(
   const rule = ruleFor(kind, name) as Rule
   const [isBlock, isSet] = [name === 'block', merging === 'set']
   const adopted = Array.isArray(merging) ? (merging as Origin) : undefined
-  const write = ({ start, end }: MarkRange, part: Json, path: string[], stamp?: number): MarkEntry =>
-    writeOp(scope, markOp(path.join(separator), checkValue(part) as Json, start, end, null), stamp)
+  const write = ({ start, end }: MarkRange, part: Json, path: string[]): MarkEntry =>
+    writeOp(scope, markOp(path.join(separator), checkValue(part) as Json, start, end, null))
   const asFields = (whole: Fields): Fields =>
     isSet
       ? { '': Object.fromEntries([whole ?? []].flat().map(item => [JSON.stringify(item), item])) }
@@ -95,7 +95,10 @@ export function mergeMark(
   formatsIn(scope.read(), start, end).forEach(({ to, winners }, i, all) => {
     if (to < end && !rule.isSingle && valuesEqual(own(winners), own(all[i + 1]?.winners))) return
     const range = rangeOf(text, from, to, isSet ? tight : rule, value === null && !rule.isSingle)
-    if (merging === 'new') write(range, value, [name], isBlock ? 0 : undefined)
+    // The block of a new line loses against every change. It names its line feed, which an undo preserves.
+    if (merging === 'new' && isBlock)
+      writeOp(scope, markOp(name, checkValue(value) as Json, range.start, range.end, dotAtIndex(text, from)), 0)
+    else if (merging === 'new') write(range, value, [name])
     const shown = shownAt(from)
     const hasFields = isBlock || isSet || name === 'textStyle' || (shown && isPlainObject(wanted))
     if ((adopted || !valuesEqual(shown, value)) && !(hasFields && writePatches(range, from)))

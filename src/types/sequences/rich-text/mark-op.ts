@@ -13,7 +13,7 @@ import { champEach, champGet } from '../../../core/collections/champ'
 import { champFrom } from '../../../core/collections/champ-build'
 import type { Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../../dot-fun'
-import { type DotMap, dotMapParts, isText } from '../../dot-map'
+import { type DotMap, partsWithoutCodec } from '../../dot-map'
 
 // The format of an operation, as JSON: [dot, stamp, [name, shape, …start, …end, value]].
 //
@@ -178,7 +178,7 @@ export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal
     readValue: reader => readMark(reader, names),
   })
   return {
-    ...dotMapParts<string, typeof child>(child, isText),
+    ...partsWithoutCodec<string, typeof child>(child),
     tag: 'marks',
     version: 1,
     kind: 'causal',

@@ -1,14 +1,16 @@
 /**
  * Marks the lines that a change deletes from a rich document, so that text which others type there keeps a line of its own.
  */
+import type { Dot } from '../../../core/clock/dot'
 import type { Json } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
+import { indexBeside } from '../cursor'
 import { dotAtIndex, dotAtPath, pathIn, seekGap } from '../span-tree'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
-import { type AnyStep, textChanges } from '../text/text-changes'
+import type { AnyStep } from '../text/text-changes'
 import { textBetween } from '../text/text-value'
-import { indexOfAnchor, marksAt, winnersBehind } from './mark-lookup'
+import { formatsIn, indexOfAnchor, marksAt, winnersBehind } from './mark-lookup'
 import { type Anchor, anchorAt, deletedName, type MarkOp, markOp, opNamed } from './mark-op'
 import { rangeOf } from './mark-range'
 import { formatsNear, type Repair } from './rich-repairs'
@@ -18,44 +20,52 @@ import { type RichTextState, writeOp } from './rich-state'
 export type Cut = readonly [from: number, at: number, step: Repair]
 
 /**
- * Marks the lines that changes delete on the way from `before` to `text`. Returns the steps that insert or delete line feeds.
+ * Marks the lines that changes delete from `before`. Returns the steps that insert or delete line feeds.
  *
- * @param startOf returns where the mark of the line at an index starts.
+ * @param present for an undo, the text that it started from. `before` is then an earlier version, whose lines count.
  */
 export function markDeletedLines(
   scope: Scope<RichTextState>,
   before: RichTextState,
-  text: TextState,
-  changes: readonly Repair[] = textChanges(before[0], text),
-  startOf = veryStart,
+  changes: readonly Repair[],
+  present?: TextState,
 ): Cut[] {
   const [old] = before
-  const mark = (from: number, to: number, end: Anchor | null): unknown =>
-    writeOp(scope, markOp(deletedName, marksAt(before, to - 1).block ?? true, startOf(before, from), end, null))
+  const mark = (to: number, start: Anchor | null, end: Anchor | null): unknown =>
+    writeOp(scope, markOp(deletedName, marksAt(before, to - 1).block ?? true, start, end, null))
   const cuts: Cut[] = []
-  let [from, at, kept] = [0, 0, 0]
+  let [from, at] = [0, 0]
   for (const step of changes) {
     const { retain = 0, insert = '', delete: count = 0 } = step as AnyStep
+    const to = from + count
     let start = from
-    for (const { index } of count > 0 ? textBetween(old, from, from + count).matchAll(/\n/g) : []) {
+    for (const { index } of count > 0 ? textBetween(old, from, to).matchAll(/\n/g) : []) {
       const end = from + index + 1
-      if (isLineStart(old, start)) mark(start, end, anchorAt(dotAtIndex(old, end - 1), true))
+      const lineFeed = dotAtIndex(old, end - 1)
+      // An undo leaves a line alone that others have joined since, and the lines that were inserted before it.
+      if (isLineStart(old, start) && isShown(present ?? old, lineFeed))
+        mark(end, (present ? behindSpacer : veryStart)(before, start), anchorAt(lineFeed, true))
       start = end
     }
-    // After a join, the lines that others insert at that boundary would continue the first half.
-    if (start > from && !isLineStart(old, from)) mark(start, start, behindSpacer(before, start))
-    // Text that replaces deleted lines is not part of them.
-    if (start > from && at > kept) writeTight(scope, text, kept, at, deletedName, null)
+    // After a join, lines that others insert at that boundary would continue the first half. So would text in a deleted second half.
+    if (start > from && !isLineStart(old, from) && to < old.root.visible) {
+      const end = isLineStart(old, to + 1) ? anchorAt(dotAtIndex(old, to), false) : behindSpacer(before, start)
+      mark(start, veryStart(before, start), end)
+    }
     if (start > from || insert.includes('\n')) cuts.push([from, at, step])
-    from += retain + count
+    from = to + retain
     at += retain + insert.length
-    if (retain) kept = at
   }
   return cuts
 }
 
+/** Returns true if a character is in a text, and not deleted. */
+export function isShown(text: TextState, dot: Dot): boolean {
+  return indexBeside(text, dot, true) !== indexBeside(text, dot, false)
+}
+
 /** Returns the anchor behind the tombstones at an index, the last of which is the spacer of a line. Null is the start of the text. */
-export function behindSpacer([{ root }]: RichTextState, index: number): Anchor | null {
+function behindSpacer([{ root }]: RichTextState, index: number): Anchor | null {
   const path = pathIn(root, null)
   return seekGap(path, index) ? anchorAt(dotAtPath(path), true) : null
 }
@@ -70,30 +80,36 @@ function veryStart(state: RichTextState, index: number): Anchor | null {
   }
 }
 
-/** Removes the mark of deleted lines from the lines near a range. */
-export function unmarkDeleted(scope: Scope<RichTextState>, start: number, end: number): void {
+/** Removes the mark of deleted lines from the lines that changes touch. An undo only removes its user's marks from what it restores. */
+export function unmarkDeleted(scope: Scope<RichTextState>, changes: readonly Repair[], isUndo?: boolean): void {
   const state = scope.read()
   const [text] = state
-  for (const { from, to, winners } of formatsNear(state, start, end)) {
-    const mark = winners.find(entry => opNamed([entry], deletedName))
-    if (!mark) continue
-    const lineEnd = Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible)
-    // It ranks just above that mark, so that a concurrent deletion of the line still counts.
-    const stamp = Math.min(mark.stamp + 1, scope.stamp)
-    writeTight(scope, text, lineFeedFrom(text, from - 1, -1) + 1, lineEnd, deletedName, null, stamp)
-  }
+  let [start, end] = [0, 0]
+  changes.forEach((step, i) => {
+    const { retain = 0, insert = '' } = step as AnyStep
+    end += retain + insert.length
+    if (retain) start = end
+    else if (!changes[i + 1] || (changes[i + 1] as AnyStep).retain)
+      for (const { from, to, winners } of (isUndo ? formatsIn : formatsNear)(state, start, end)) {
+        const mark = winners.find(entry => opNamed([entry], deletedName))
+        if (!mark || (isUndo && mark.id !== scope.writer)) continue
+        const first = isUndo ? from : lineFeedFrom(text, from - 1, -1) + 1
+        const last = isUndo ? to : Math.min(lineFeedFrom(text, to - 1, 1) + 1, text.root.visible)
+        // It ranks just above that mark, so that a concurrent deletion of the line still counts.
+        writeTight(scope, first, last, deletedName, null, Math.min(mark.stamp + 1, scope.stamp))
+      }
+  })
 }
 
 /** Writes a hidden operation that covers nothing beside its range, even if it removes a mark. */
 export function writeTight(
   scope: Scope<RichTextState>,
-  text: TextState,
   from: number,
   to: number,
   name: string,
   value: Json,
   stamp?: number,
 ): void {
-  const { start, end } = rangeOf(text, from, to, { grows: 'none' }, false)
+  const { start, end } = rangeOf(scope.peek()[0], from, to, { grows: 'none' }, false)
   writeOp(scope, markOp(name, value, start, end, null), stamp)
 }

@@ -3,34 +3,27 @@
  *
  * docs/internals/editors.md explains the spacers, the ids of lines, and the marks of deleted lines.
  */
-import type { Dot } from '../../../core/clock/dot'
+import { type Dot, dotText } from '../../../core/clock/dot'
 import type { Json } from '../../../core/codec/value'
 import type { Crdt, Facets } from '../../contract'
 import { indexBeside } from '../cursor'
 import { dotAtIndex } from '../span-tree'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextEdit } from '../text/text'
+import { textChanges } from '../text/text-changes'
 import { originOf } from './mark-fields'
 import { marksFrom, winnersBehind, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
-import { anchorAt, opNamed, separator, standInName } from './mark-op'
-import { behindSpacer, type Cut, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
+import { anchorAt, opAt, opNamed, standInName } from './mark-op'
+import { type Cut, isShown, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
 import { insertAfter, type OpenRich } from './rich-edit'
 import { type Repair, repairsNear } from './rich-repairs'
 import type { RichTextState } from './rich-state'
 
-/** Notes what an editor's changes did to the lines of `before`, once they are written. `start` and `end` enclose them in the new text. */
-function trackLines(
-  edit: OpenRich,
-  before: RichTextState,
-  changes: readonly Repair[],
-  start: number,
-  end: number,
-): void {
-  const { scope } = edit
-  passOnIds(edit, before, markDeletedLines(scope, before, scope.read()[0], changes))
-  // What this user wrote or joined is not a deleted line.
-  unmarkDeleted(scope, start, end)
+/** Notes what changes did to the lines of `before`, once they are written. */
+function trackLines(edit: OpenRich, before: RichTextState, changes: readonly Repair[]): void {
+  passOnIds(edit, before, markDeletedLines(edit.scope, before, changes))
+  unmarkDeleted(edit.scope, changes)
 }
 
 /** Returns methods that put a deleted spacer at the start of each new line. A repair names the tombstone that its line feed follows. */
@@ -38,8 +31,9 @@ function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
   const edges = changes.flatMap(step => step.after ?? [])
   const insert: TextEdit['insert'] = (at, inserted) => {
     const end = inserted.lastIndexOf('\n') + 1
+    const state = edit.scope.read()
+    const [text] = state
     if (end > 0) {
-      const [text] = edit.scope.peek()
       const isWhole = isLineStart(text, at)
       const after = edges.shift()
       const lines = (isWhole ? ' ' : '') + inserted.slice(0, end).replaceAll('\n', '\n ')
@@ -47,7 +41,10 @@ function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
       else edit.insert(at, lines)
       for (let i = lines.length; i--; ) if (i ? lines[i - 1] === '\n' : isWhole) edit.delete(at + i)
     }
-    edit.insert(at + end, inserted.slice(end))
+    // Text before a stand-in also goes before the deleted line feed, which an undo may restore.
+    if (!end && inserted && at > 0 && at < text.root.visible && opNamed(winnersOf(state, at), standInName))
+      insertAfter(edit, dotAtIndex(text, at - 1), inserted)
+    else edit.insert(at + end, inserted.slice(end))
   }
   return { __proto__: edit, insert } as unknown as TextEdit
 }
@@ -65,7 +62,7 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
   for (const [from, at, { line: repaired }] of cuts) {
     if (repaired) {
       setLine(edit, at, repaired)
-      writeTight(edit.scope, text, at, at + 1, standInName, repaired)
+      writeTight(edit.scope, at, at + 1, standInName, repaired)
     }
     // Only the first cut inside a line counts.
     if (repaired || from <= oldEnd || at <= newEnd || isLineStart(old, from) || isLineStart(text, at)) continue
@@ -78,23 +75,24 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
     const indices = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1, oldEnd]
     const [first, last, lineFeed] = indices.map(index => dotAtIndex(old, index)) as [Dot, Dot, Dot]
     const rest = indexBeside(text, lineFeed, false) as number
-    const isKept = rest > newEnd && indexBeside(text, lineFeed, true) !== rest
+    const isKept = rest > newEnd && isShown(text, lineFeed)
     if (isKept && first.id === last.id && first.counter <= last.counter) setLine(edit, rest, lineId(text, newEnd))
   }
 }
 
-/** After the undo of an editor's split, gives the joined line the id of its first half, and the block that others gave that half. */
+/** After the undo of a split, gives the joined line the block that another user has given to its first half since. */
 function rejoin(edit: OpenRich, split: RichTextState, from: number): void {
-  const state = edit.scope.read()
+  const { scope } = edit
+  const state = scope.read()
   const [text] = state
   const oldEnd = lineFeedFrom(split[0], from, 1)
-  const winners = winnersOf(split, oldEnd)
   const lineFeed = dotAtIndex(split[0], oldEnd)
   const index = lineFeedFrom(text, indexBeside(text, lineFeed, false) ?? Infinity, 1)
-  if (index >= text.root.visible || !opNamed(winners, `${separator}block`) || opNamed(winners, standInName)) return
-  const [line, base] = originOf(winners, 'block')
+  if (index >= text.root.visible || opNamed(winnersOf(split, oldEnd), standInName)) return
   const since = winnersBehind(state, anchorAt(lineFeed, false))
-  setLine(edit, index, line, base, originOf(since, 'block')[2] ? marksFrom(since) : undefined)
+  const [line, base] = originOf(since, 'block')
+  if (since.some(op => op.id !== scope.writer && op.value?.name === 'block' && !opAt(split[1], dotText(op))))
+    setLine(edit, index, line, base, marksFrom(since))
 }
 
 /** Returns the facets of a document, given it as a flat rich text. */
@@ -105,14 +103,17 @@ export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknow
     reconcile(scope, next, keyOf) {
       const before = scope.read()
       flat.reconcile(scope, next, keyOf)
-      markDeletedLines(scope, before, scope.read()[0])
+      const changes = textChanges(before[0], scope.read()[0])
+      markDeletedLines(scope, before, changes)
+      unmarkDeleted(scope, changes)
     },
     inverse(scope, before, after, restored) {
+      const [present] = scope.read()
       flat.inverse(scope, before, after, restored)
-      // A line counts as deleted if the change had made all of it, whatever others have typed there since. Its mark must not
-      // cover the lines that were inserted before it since then.
-      for (const [from, , step] of markDeletedLines(scope, after, before[0], undefined, behindSpacer))
+      // A line counts as deleted if the change had made all of it, whatever others have typed there since.
+      for (const [from, , step] of markDeletedLines(scope, after, textChanges(after[0], before[0]), present))
         if ('delete' in step && !isLineStart(after[0], from)) rejoin(edit(scope) as OpenRich, after, from)
+      unmarkDeleted(scope, textChanges(present, scope.read()[0]), true)
     },
   }
 }

@@ -47,7 +47,7 @@ export function repairsNear(state: RichTextState, first: number, last: number, o
     // Text that was typed into a deleted line keeps that line, even if the lines around it were joined.
     if (deleted) {
       restore(deleted.start, from, marksAt(state, lineFeedFrom(text, to, 1)).block)
-      restore(deleted.end, to, deleted.value)
+      if (deleted.end?.isAfter) restore(deleted.end, to, deleted.value)
     }
     if (
       line &&
