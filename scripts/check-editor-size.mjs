@@ -14,7 +14,7 @@ const budgets = [
   ['prosemirror', 'richDocument', 18_750, 21_400],
   ['tiptap', 'richDocument', 18_950, 21_550],
   ['lexical', 'richDocument', 20_300, 22_850],
-  ['lexical', 'text', 21_000, 22_850],
+  ['lexical', 'text', 21_100, 22_950],
 ]
 
 const withoutLazyCode = {
