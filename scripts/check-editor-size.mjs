@@ -10,7 +10,7 @@ const budgets = [
   ['textarea', 'text', 7_550, 10_800],
   ['codemirror', 'text', 8_650, 10_700],
   ['monaco', 'text', 8_900, 11_000],
-  ['quill', 'richDocument', 16_200, 18_800],
+  ['quill', 'richDocument', 16_250, 18_900],
   ['prosemirror', 'richDocument', 18_750, 21_400],
   ['tiptap', 'richDocument', 18_950, 21_550],
   ['lexical', 'richDocument', 20_300, 22_850],

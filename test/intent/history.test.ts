@@ -192,6 +192,15 @@ describe('programs', () => {
     expect(await exchange()).toBe(merged)
   })
 
+  test('append to a cell whose new line was undone', async () => {
+    const { a, ann, exchange } = await users(table)
+    ann.enter('10', 2, 'new')
+    await exchange()
+    ann.undo()
+    a.page.change(page => page.insert(2, '5'))
+    expect(await exchange()).toBe('105 | 20 / 30 | 40 / end')
+  })
+
   test('join a line that an editor added where another was deleted', async () => {
     const { a, ann, exchange } = await users(lines)
     ann.deleteLine('milk')

@@ -149,7 +149,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     },
     keepTail(tr) {
       const [{ doc }, growth] = [tr, growthOf(tr)]
-      if (growth < (lines.at(-1)?.isFiller ? 0 : 2)) return false
+      if (growth !== 2 && (growth || !lines.at(-1)?.isFiller)) return false
       const tail = readBlocks(doc, doc.content.size - 2, doc.content.size)
       hasTail = true
       update(shown.length - Number(growth === 0), shown.length, [filler()], tail, 0)

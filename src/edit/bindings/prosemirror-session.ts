@@ -210,7 +210,7 @@ export function session(
       sync()
     },
     allows: tr =>
-      view.state !== replaced || !tr.docChanged || !!tr.getMeta('meldkit') || (isInTail(tr) && growthOf(tr) > 0),
+      view.state !== replaced || !tr.docChanged || !!tr.getMeta('meldkit') || (isInTail(tr) && growthOf(tr) === 2),
     destroy() {
       stop()
       core.destroy()
@@ -222,5 +222,6 @@ type Unfiltered = { applyInner(tr: Transaction): EditorState }
 
 /** Returns true if a transaction changes nothing before an empty block of text at the end. */
 function isInTail({ before, doc }: Transaction): boolean {
-  return !!doc.lastChild?.isTextblock && before.content.findDiffStart(doc.content) === doc.content.size - 2
+  const last = doc.lastChild
+  return !!last?.isTextblock && !last.childCount && before.content.findDiffStart(doc.content) === doc.content.size - 2
 }

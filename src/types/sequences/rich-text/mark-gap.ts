@@ -12,7 +12,7 @@ import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { contestOf, layoutOf, probeOf } from './mark-layout'
 import { marksFrom, probeOfIndex, winnersBehind } from './mark-lookup'
-import { type Anchor, anchorAt, compareRanks, type MarkEntry, type MarkOp } from './mark-op'
+import { type Anchor, anchorAt, compareRanks, deletedName, type MarkEntry, type MarkOp, opNamed } from './mark-op'
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
 
@@ -22,7 +22,7 @@ interface MarkedGap {
   readonly edge: Dot | undefined
   /** Those marks, without the overlapping ones. */
   readonly values: Readonly<Record<string, Json>>
-  /** True if other overlapping marks apply behind the row. */
+  /** True if other overlapping marks apply behind the row, or the mark of a deleted line. */
   readonly isBlocked: boolean
 }
 
@@ -41,7 +41,9 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
   return {
     edge,
     values: marksFrom(near.filter(op => !op.value?.overlaps)),
-    isBlocked: [...near, ...far].some(op => op.value?.overlaps && near.includes(op) !== far.includes(op)),
+    isBlocked:
+      !!opNamed(far, deletedName) ||
+      [...near, ...far].some(op => op.value?.overlaps && near.includes(op) !== far.includes(op)),
   }
 }
 
