@@ -1,6 +1,7 @@
 /**
  * The events of connections.
  */
+import type { RowReaders } from './rows/markers'
 import type { PeerRole } from './sync/sync'
 
 /** A connection that opened or closed, without the moment. */
@@ -14,6 +15,8 @@ export type PeerEvent =
       readonly hidden?: readonly string[] | undefined
       /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
       readonly denied?: readonly string[] | undefined
+      /** The read rules that apply to the peer. */
+      readonly readers?: RowReaders | undefined
       /** The number of fields that the peer lets this node change. */
       readonly writable?: number | undefined
       /** True if this node has dialed the peer, even if the connection in use is one that the peer has opened. */

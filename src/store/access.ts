@@ -6,11 +6,21 @@
 import type { ChangeFilter } from '../node/change-filter'
 import { historyOf, isHidden, ruleOf } from '../node/field-set'
 import { classes } from '../node/node-message'
+import type { RowReaders } from '../node/rows/markers'
 import type { Permissions } from './connections/grant'
 import type { Gate } from './connections/link'
 import type { LinkedPeer } from './connections/link-events'
 import type { NodeLinks } from './connections/links'
 import type { Plan } from './plan'
+
+/** The rows that a peer may read. */
+export interface RowAccess {
+  readonly readers: RowReaders
+  /** A hash of its user. */
+  readonly user: number
+  /** They count as hidden fields. */
+  readonly markers: readonly string[]
+}
 
 /** The rules of a store with `authorize` or `canApply`. */
 export interface Access {
@@ -19,6 +29,8 @@ export interface Access {
   readonly changeFilter: ChangeFilter
   /** Records a peer's permissions. Changes that wait from an earlier connection gain nothing by a new one. */
   readonly follow: (peer: LinkedPeer, isNew: boolean) => void
+  /** Returns undefined if no read rule applies to a peer. */
+  readonly rowsOf: (peer: LinkedPeer) => RowAccess | undefined
   /** Changes the permissions of a connected peer; false ends its connections. */
   readonly permit: (links: NodeLinks, peer: string, permissions: Permissions | boolean) => void
 }

@@ -13,6 +13,7 @@ export const features = {
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
   // Loaded by their verb
+  rows: /* @__PURE__ */ lazy('rows', () => import('./rows')),
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),

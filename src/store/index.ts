@@ -22,7 +22,7 @@ export {
 export type { CallOptions, PendingCall } from '../guarantees/actions/handle-options'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
 export type { RelayOptions } from '../guarantees/eventual/engine-timing'
-export type { LocalHandle } from '../guarantees/eventual/handle'
+export type { LocalHandle, LocalRows, RowOf } from '../guarantees/eventual/handle'
 export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
 export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 export type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
@@ -34,6 +34,7 @@ export type { IncomingChange } from '../node/change-filter'
 // What a store is opened with, of its node
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
+export type { RowFilter } from '../node/rows/filter'
 export type { SchemaStatus } from '../node/schema/status'
 // What transports and storages offer
 export {
@@ -63,7 +64,7 @@ export {
   type LinkTimers,
   links,
 } from './connections/standalone-links'
-export { type FieldRules, rulesOf } from './content-rules'
+export { type FieldRules, rulesOf, type SchemaRules } from './content-rules'
 // What engines offer
 export {
   type CacheEngine,
@@ -100,6 +101,8 @@ export type { PageEvent, PageEvents } from './page-events'
 export { type PendingChange, pendingChanges } from './pending'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
+export type { RowChange, RowRead, RowRules } from './row-rules'
+export type { Rows, RowsHandle } from './rows'
 export type { RejectedChange, Rejection, RuledChange, Rules } from './rule-check'
 export type {
   DatumStatus,

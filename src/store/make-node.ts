@@ -32,6 +32,8 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
     readonly isVolatile: boolean
     readonly isFiltered: boolean
     readonly fitting: number
+    /** As JSON, so that equal lists are equal. */
+    readonly onDemand: string | undefined
   }
 
 /** Nodes differ in their names and change filters alone: what they are made of is there once for each plan. */
@@ -61,6 +63,7 @@ export function nodeMaker(
     isVolatile,
     isFiltered: changeFilter !== undefined,
     fitting,
+    onDemand: JSON.stringify(options.onDemand),
     ...topologyOf(options),
     ...(sync && { sync }),
     ...(limits && { limits }),
@@ -115,9 +118,11 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     const part =
       name === 'recovery'
         ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
-        : name === 'calls' || name === 'actions'
-          ? features.calls.get().partOf(name, options)
-          : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
+        : name === 'rows'
+          ? features.rows.get().rowsPartOf(plan, how.onDemand, options)
+          : name === 'calls' || name === 'actions'
+            ? features.calls.get().partOf(name, options)
+            : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
     if (part !== undefined) made.set(name, part)
     return part
   }
@@ -130,6 +135,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
     made.set(live.name, live)
     parts.push(live, findPart('recovery') as Part)
   }
+  if (how.onDemand) parts.push(findPart('rows') as Part)
   return {
     node: node(options, { ...replicatedCode, ...outboxCode, schema, parts, findPart }),
     codecs(name) {

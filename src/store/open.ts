@@ -93,8 +93,8 @@ export const codeForPeers: readonly Loadable[] = [
 ]
 
 /** The code that a store needs from its start. */
-function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly Loadable[] {
-  const { engine, observer, authorize, canApply, actions } = options
+function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): readonly Loadable[] {
+  const { engine, observer, authorize, canApply, actions, onDemand } = options
   return [
     ...guarantees.map(name => runtimes[name].code),
     // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
@@ -107,6 +107,7 @@ function codeFor({ guarantees, agreed }: Plan, options: StoreOptions): readonly 
     ...(observer === undefined ? [] : [features.observer]),
     ...(authorize || canApply ? [features.rules] : []),
     ...(actions ? [actions.code] : []),
+    ...(onDemand || (!isDownloaded() && fields.some(({ type }) => type.isKeyed)) ? [features.rows] : []),
   ]
 }
 

@@ -93,6 +93,12 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    */
   readonly rules?: Rules
   /**
+   * The maps of which this client holds only the rows that it subscribes to with `rows`. Default: none.
+   *
+   * @see docs/rows.md#load-some-rows
+   */
+  readonly onDemand?: readonly string[]
+  /**
    * Actions from `actionsOf`, which this store runs for its clients. It must be the only member.
    *
    * @see docs/actions.md
@@ -152,6 +158,7 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   authorize: true,
   canApply: true,
   rules: true,
+  onDemand: true,
   actions: true,
   onError: true,
   onRefused: true,

@@ -34,8 +34,8 @@ interface Known {
   isClient: boolean
   /** Counts its connections that the node has not processed yet. Until then the node would use older permissions. */
   unmet: number
-  /** The fields that one of the two does not receive, as the node knows them. */
-  hidden: string
+  /** Stands for the fields and rows that one of the two does not receive, as the node knows them. */
+  view: string
   ended: Ended | undefined
 }
 
@@ -259,19 +259,21 @@ export class Peers implements LinkEvents, ShellPeers {
     this.access?.follow(peer, isNew)
     rights.follow(peer)
     const last = this.known.get(name)
-    const hidden = hiddenOf(peer, plan)
+    const rows = this.access?.rowsOf(peer)
+    const hidden = hiddenOf(peer, plan).concat(rows?.markers ?? [])
+    const view = [rows?.user, ...hidden].join('\n')
     const denied = deniedBy(peer, plan)
     if (!isNew) {
-      if (last?.hidden === hidden.join('\n')) return
+      if (last?.view === view) return
       inbound.push({ kind: 'disconnected', peer: name, isRenewed: true })
     }
     const unmet = (last?.unmet ?? 0) + 1
-    this.known.set(name, { isClient: role === 'client', unmet, hidden: hidden.join('\n'), ended: undefined })
+    this.known.set(name, { isClient: role === 'client', unmet, view, ended: undefined })
     this.#reached = undefined
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const roundTripMs = this.links.to(name)?.roundTripMs
     const isTab = peer.label.startsWith('broadcast-channel ')
-    inbound.push({ kind: 'connected', peer: name, role, hidden: hidden.length > 0 ? hidden : undefined, denied, isTab, hasOutbox, isDialed, writable, roundTripMs }) // biome-ignore format: one line
+    inbound.push({ kind: 'connected', peer: name, role, hidden: hidden.length > 0 ? hidden : undefined, denied, readers: rows?.readers, isTab, hasOutbox, isDialed, writable, roundTripMs }) // biome-ignore format: one line
   }
 }
 

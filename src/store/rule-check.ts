@@ -15,6 +15,13 @@ export interface RuledChange<Value, User> {
   readonly after: Value
 }
 
+/** What rules about rows need besides. */
+export interface TimedChange extends RuledChange<unknown, unknown> {
+  readonly now?: number
+  /** True if a row that `before` lacks may exist on the server. */
+  readonly isPartial?: boolean
+}
+
 /** A local change that a server rejected. `onRejected` receives it. */
 export interface Rejection {
   /** The name of the server, or of this store if an edit in an editor broke a rule. */
@@ -45,6 +52,8 @@ export interface Rules<User = never> {
   readonly check: (field: string, change: RuledChange<unknown, User>) => string | undefined
   /** The function of each field. Processes that share rooms compare their source text. @internal */
   readonly byField?: ReadonlyMap<string, unknown>
+  /** The read rule of each map that has one. @internal */
+  readonly readers?: ReadonlyMap<string, (row: { user: never; key: string; row: never }) => unknown>
   /** Returns why there is no memory for a change that adds so many bytes. A room server sets it. @internal */
   readonly checkGrowth?: (bytes: number) => string | undefined
   /** @internal */
@@ -65,6 +74,7 @@ export interface Preview {
 export interface PreviewHost {
   readonly plan: Plan
   readonly rights: Rights
+  readonly options: { readonly onDemand?: readonly string[] }
   readonly self: () => string
 }
 
@@ -73,8 +83,14 @@ export function ruledChange(
   user: () => unknown,
   before: () => unknown,
   after: () => unknown,
-): RuledChange<unknown, never> {
+  now: () => number,
+  isPartial = false,
+): RuledChange<unknown, never> & TimedChange {
   return {
+    isPartial,
+    get now() {
+      return now()
+    },
     get user() {
       return user() as never
     },

@@ -4,13 +4,15 @@
 
 import { invariant, named, show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
+import { hashWriter } from '../core/codec/hash-writer'
 import { isPlainObject, valuesEqual } from '../core/codec/value'
 import type { Actions } from '../guarantees/actions/declared'
 import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
 import type { RegisterValue } from '../guarantees/strong/register-value'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
 import { shownBy } from '../node/change-filter'
-import type { Access } from './access'
+import { markersFor } from '../node/rows/markers'
+import type { Access, RowAccess } from './access'
 import type { Connection } from './adapter'
 import { gateOf, permit } from './connections/gate'
 import type { Grant, Permissions, Refusal } from './connections/grant'
@@ -23,12 +25,14 @@ import { FewMap, FewSet } from './few'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import { labelOf } from './plan'
+import type { Clock } from './platform'
 import { ruledChange } from './rule-check'
 
 /** What the rules need of a store. */
 export interface AccessParts {
   readonly plan: Plan
   readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules' | 'actions'>
+  readonly clock: Clock
   readonly onError: (error: unknown) => void
 }
 
@@ -54,6 +58,7 @@ export class RuledAccess implements Access {
   readonly changeFilter: ChangeFilter
   readonly #known = new FewMap<string, KnownPeer>()
   #count = 0
+  #hasReadFailed = false
   /** The classes of data in which `canApply` has forbidden changes of a server. */
   #apart: FewSet<string> | undefined
 
@@ -78,6 +83,35 @@ export class RuledAccess implements Access {
     if (++this.#count % goneMax > 0) return
     // A connected peer is never forgotten, however many names others use.
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
+  }
+
+  rowsOf({ name, given, role }: LinkedPeer): RowAccess | undefined {
+    const { options, plan, onError } = this.parts
+    const rules = options.rules?.readers
+    if (!rules?.size || given === undefined) return undefined
+    // Servers hold all rows, and apply the rules to their own clients.
+    if (given.forward || role === 'server' || (given.members && this.peers.members().includes(name))) return undefined
+    const { user = null } = given
+    const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
+    const failed = (error: unknown): false => {
+      // A rule that fails for one row mostly fails for thousands.
+      if (!this.#hasReadFailed) onError(error)
+      this.#hasReadFailed = true
+      return false
+    }
+    const readerOf = (label: string) => (key: string, row: unknown) => {
+      try {
+        const answer = rules.get(label)?.({ user: given.user, key, row } as never)
+        if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
+        return answer === true
+      } catch (error) {
+        return failed(error)
+      }
+    }
+    const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
+    const hash = hashWriter(0)
+    hash.value(user)
+    return { readers, user: hash.hash(), markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
   }
 
   permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
@@ -149,14 +183,15 @@ export class RuledAccess implements Access {
 
   /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
   #brokenRule(stored: FilteredChange, user: unknown): string | undefined {
-    const { options, plan, onError } = this.parts
+    const { options, plan, clock, onError } = this.parts
     if (options.rules === undefined || options.authorize === undefined) return undefined
     const { of, data, value, before = () => undefined } = migrated(stored, plan)
     try {
       for (const field of data) {
         // Everybody may leave.
         if (of === 'weak' && value[field] === undefined) continue
-        const reason = options.rules.check(field, ruledChange(() => user, () => before(field), () => value[field])) // biome-ignore format: one line
+        const change = ruledChange(() => user, () => before(field), () => value[field], () => clock.wallMs()) // biome-ignore format: one line
+        const reason = options.rules.check(field, change)
         if (reason !== undefined) return reason
       }
       return stored.growth && options.rules.checkGrowth?.(stored.growth())

@@ -4,7 +4,7 @@ import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { Bounded } from '../guarantees/bounded/declaration'
 import type { BoundedHandle } from '../guarantees/bounded/handle'
-import type { LocalHandle } from '../guarantees/eventual/handle'
+import type { LocalHandle, LocalRows } from '../guarantees/eventual/handle'
 import type { StoreMembers } from '../guarantees/membership/handle'
 import type { QuorumHandle, QuorumRegisterHandle } from '../guarantees/quorum/handle'
 import type { FieldsOf, NamesOf } from '../guarantees/schema'
@@ -340,11 +340,17 @@ export type HandleOf<D> =
                 ? StrongRegisterHandle<V>
                 : StrongHandle<T>
               : G extends 'eventual' | 'causal'
-                ? LocalHandle<T, G>
+                ? LocalHandle<T, G> & ([T] extends [MapLike] ? LocalRows<T> : unknown)
                 : D extends { readonly handle?: infer Handle }
                   ? Handle
                   : never
           : never
+
+/** An `lwwMap`, `mvMap` or `orMap`. */
+interface MapLike {
+  readonly view: (state: never) => ReadonlyMap<string, unknown>
+  readonly edit: (scope: never) => { readonly has: unknown }
+}
 
 /** The handles of a schema's fields, by name. */
 export type Handles<S> = { readonly [Name in keyof S]: HandleOf<S[Name]> }

@@ -30,7 +30,7 @@ const access = (
   onError = (_: unknown) => {},
 ) => {
   const peers = { members: () => ['server', 'second'], names: new Set(['bob']), isUnmet }
-  const rules = new RuledAccess({ plan, options, onError }, peers)
+  const rules = new RuledAccess({ plan, options, clock: systemClock, onError }, peers)
   return { changeFilter: rules.changeFilter, follow: rules.follow.bind(rules) }
 }
 const change = (of: IncomingChange['of'], ...data: string[]): IncomingChange => {

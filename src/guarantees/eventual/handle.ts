@@ -5,13 +5,16 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
 import { shownOf } from '../../node/outbox/context'
+import type { RowFilter } from '../../node/rows/filter'
 import { why } from '../../replica/why'
 import type { StoreContext } from '../../store/context'
 import { checkFunction } from '../../store/context'
+import { features } from '../../store/features'
 import { madeWhenRead } from '../../store/made-when-read'
 import type { LocalField } from '../../store/plan'
 import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
+import type { Rows, RowsHandle } from '../../store/rows'
 import type { Runtime } from '../../store/runtime'
 import type { Subscribe } from '../../store/watchers'
 import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
@@ -71,6 +74,29 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
   readonly why: (path?: readonly Scalar[]) => Explanation
 }
 
+/** What the handle of an eventual or causal map has besides. */
+export interface LocalRows<T extends AnyCrdt> {
+  /**
+   * Returns the rows that a filter selects. In a field that loads on demand, subscribing to them loads them.
+   *
+   * @example
+   * ```ts
+   * import { eventual, lwwMap } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ seats: eventual(lwwMap<string>()) })
+   * store.seats.change(seats => seats.set('A-1', 'ann'))
+   * store.seats.rows({ prefix: 'A-' }).value.value.size // => 1
+   * ```
+   *
+   * @see docs/rows.md#load-some-rows
+   */
+  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<Rows<Value<T>>>
+}
+
+/** The type of one row of a map. */
+export type RowOf<T extends AnyCrdt> = Value<T> extends ReadonlyMap<string, infer Row> ? Row : never
+
 /** Eventual and causal fields need only a handle: every node has their part. */
 export const localRuntime: Runtime = { handle: (context, field: LocalField) => handlesOf(field)(context) }
 
@@ -104,8 +130,34 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
         context =>
         (path: readonly Scalar[] = []): Explanation =>
           why(context.plan.shown[of], shownOf(context.state(), of), [name, ...path]),
+      ...(/Map$/.test(place.type.tag) && { rows: (context: StoreContext) => rowsIn(context, place) }),
     },
   )
+}
+
+const loading: Rows<unknown> = { value: /* @__PURE__ */ new Map(), isComplete: false }
+
+/** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
+const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
+  const { rows } = features
+  const real = () => rows.isLoaded() && rows.get().localRows(context, place, filter, localReader(context, place))
+  const read = () => (real() || { value: loading }).value
+  const late = (): RowsHandle<unknown> => {
+    rows
+      .load()
+      .then(() => {
+        read()
+        context.settled()
+      })
+      .catch(context.onError)
+    return {
+      get value() {
+        return read()
+      },
+      ...context.watchers.watch(read),
+    }
+  }
+  return real() || late()
 }
 
 /** Changes a datum. */

@@ -13,7 +13,7 @@ import type { OutboxSettings } from './settings'
 import { type Contact, newContact } from './state'
 
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
-  const { kind, peer, role, hasOutbox, hidden, denied, writable, roundTripMs, isTab } = event
+  const { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab } = event
   const { isDialed = role === 'server' } = event
   // The peer may not have seen a new connection.
   if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
@@ -27,7 +27,7 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
       ? assumedHello('authority', true)
       : undefined
   // The event is kept without its moment, which a server would store thousands of times.
-  const kept = { kind, peer, role, hasOutbox, hidden, denied, writable, roundTripMs, isTab, isDialed }
+  const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab, isDialed }
   const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
   if (hidden?.length) setOutbox(context, { hidesFields: true })

@@ -1,0 +1,60 @@
+/**
+ * Marks the maps of which a store holds only some rows.
+ *
+ * A marker is a name in a list of hidden fields, like the history of a class. So stores with different markers never mix their data, a
+ * store resets when its markers change, and a member cannot have any.
+ */
+
+import { type FieldSet, fieldSet, historyOf, unite } from '../field-set'
+import type { DataClass } from '../node-message'
+
+/** By the stored name of a field, returns true if a peer may read a row. */
+export type RowReaders = ReadonlyMap<string, (key: string, row: unknown) => boolean>
+
+/** The rows of this map do not travel by anti-entropy. */
+export const rowsMarker = (of: DataClass, field: string): string => `${historyOf(of)}/${field}`
+
+/** Read rules have chosen the rows for the user with this hash. */
+export const userMarker = (of: DataClass, hash: number): string => `${historyOf(of)}@${hash}`
+
+/** Every change must reach every client, because tokens or proofs of age name its dots. */
+export const allDotsMarker = (of: DataClass): string => `${historyOf(of)}!`
+
+const withKind = ({ names }: FieldSet, of: DataClass, kind: string): string[] =>
+  [...names].filter(name => name.startsWith(historyOf(of) + kind))
+
+/** Returns the names of the marked maps. */
+export function markedMaps(fields: FieldSet, of: DataClass): string[] {
+  const { length } = rowsMarker(of, '')
+  return withKind(fields, of, '/').map(name => name.slice(length))
+}
+
+/** Adds the marked maps themselves. */
+export function withMarkedMaps(fields: FieldSet, of: DataClass): FieldSet {
+  const maps = markedMaps(fields, of)
+  return maps.length === 0 ? fields : unite(fields, fieldSet(maps))
+}
+
+/** Returns hidden fields that do not depend on the user, so that all users can share a copy. */
+export function withoutUser(fields: FieldSet, of: DataClass): FieldSet {
+  const users = withKind(fields, of, '@')
+  const rest = [...fields.names].filter(name => !users.includes(name))
+  return users.length === 0 ? fields : fieldSet(rest, fields.isInverse)
+}
+
+/** Returns the markers of some maps. `fields` are all eventual and causal fields of the schema. */
+export function markersFor(maps: readonly string[], fields: readonly MarkedField[], user?: number): string[] {
+  const markers = fields.flatMap(({ name, of }) => {
+    if (!maps.includes(name)) return []
+    const needsDots = fields.some(other => other.of === of && other.datum.guarantee !== of)
+    const more = [...(needsDots ? [allDotsMarker(of)] : []), ...(user === undefined ? [] : [userMarker(of, user)])]
+    return [rowsMarker(of, name), ...more]
+  })
+  return [...new Set(markers)]
+}
+
+interface MarkedField {
+  readonly name: string
+  readonly of: DataClass
+  readonly datum: { readonly guarantee: string }
+}

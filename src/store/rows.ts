@@ -1,0 +1,141 @@
+/**
+ * The handles that `rows` returns. This is loaded on first use, together with the node's code for rows.
+ */
+
+import { invariant, show } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import type { NodeOptions } from '../node/node-state'
+import type { Part } from '../node/part'
+import { whyNoRows } from '../node/rows/cells'
+import { type Filter, filterOf, matches } from '../node/rows/filter'
+import { filter as filterView } from '../replica/views/map-values'
+import type { StoreContext } from './context'
+import { type Field, type Plan, shownFields } from './plan'
+import type { Subscribe } from './watchers'
+
+/** The rows that a filter selects. */
+export interface Rows<Value> {
+  /** The rows that this store has, by key. */
+  readonly value: Value
+  /** True once the server has sent all rows of the filter. It stays true offline. */
+  readonly isComplete: boolean
+}
+
+/**
+ * The rows that a filter selects. In a field that loads on demand, a subscription loads them.
+ *
+ * @see docs/rows.md#load-some-rows
+ */
+export interface RowsHandle<Shown> {
+  /** The current rows. It keeps the same reference until they change or become complete. */
+  readonly value: Shown
+  /** Calls `listener` after each change of the rows, and when they become complete. Returns an unsubscribe function. */
+  readonly subscribe: Subscribe<Shown>
+}
+
+type AnyRows = ReadonlyMap<string, unknown>
+
+/** A store keeps this many handles without subscribers, so that equal filters share one. */
+const idleMax = 1000
+
+interface Kept {
+  readonly handle: RowsHandle<unknown>
+  count: number
+}
+
+const handlesOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Kept>())
+
+/** Returns the handle of a filter. `make` is called only for a new one. Throws for an invalid filter. */
+export function sharedRows<Shown>(
+  context: StoreContext,
+  { name, label }: Field,
+  given: unknown,
+  make: (filter: Filter) => RowsHandle<Shown>,
+): RowsHandle<Shown> {
+  const filter = filterOf(name, given, label)
+  const handles = handlesOf(context)
+  const known = handles.get(filter.id)
+  if (known !== undefined) return known.handle as RowsHandle<Shown>
+  for (const [id, { count }] of handles) {
+    if (handles.size < idleMax) break
+    if (count === 0) handles.delete(id)
+  }
+  const made = make(filter)
+  const kept: Kept = {
+    count: 0,
+    handle: Object.freeze<RowsHandle<Shown>>({
+      get value() {
+        return made.value
+      },
+      subscribe(listener, options) {
+        let unsubscribe: (() => void) | undefined = made.subscribe(listener, options)
+        kept.count++
+        return () => {
+          if (unsubscribe !== undefined) kept.count--
+          unsubscribe?.()
+          unsubscribe = undefined
+        }
+      },
+    }),
+  }
+  handles.set(filter.id, kept)
+  return kept.handle as RowsHandle<Shown>
+}
+
+/** Returns a view of the rows that a filter selects. It looks only at the rows that have changed. */
+export const selecting = (filter: Filter): ((all: AnyRows) => AnyRows) =>
+  filterView((row: unknown, key: string) => matches(filter, key, row))
+
+/** Returns the handle of some rows of an eventual or causal map. */
+export function localRows(
+  context: StoreContext,
+  field: Field,
+  given: unknown,
+  read: () => unknown,
+): RowsHandle<Rows<AnyRows>> {
+  return sharedRows(context, field, given, filter => {
+    const select = selecting(filter)
+    let last: Rows<AnyRows> | undefined
+    const current = (): Rows<AnyRows> => {
+      const [value, isComplete] = [select(read() as AnyRows), true]
+      if (last?.value !== value || last.isComplete !== isComplete) last = Object.freeze({ value, isComplete })
+      return last
+    }
+    return {
+      get value() {
+        return current()
+      },
+      subscribe: context.watchers.watch(current).subscribe,
+    }
+  })
+}
+
+/** Returns the fields that the option `onDemand` names. Throws `InvariantError` if it is invalid. */
+export function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
+  invariant(Array.isArray(onDemand), 'argument', () => {
+    return `Store: onDemand must be an array of field names, such as ["cards"], got ${show(onDemand)}.`
+  })
+  return onDemand.map(label => {
+    const field = shownFields(plan.fields).find(each => each.label === label)
+    const problem = field ? whyNoRows(shownTypeOf(plan, field), field.datum.guarantee) : 'the schema has no such field'
+    invariant(
+      problem === undefined,
+      'argument',
+      () => `Store: onDemand cannot list ${show(label)}, because ${problem}.`,
+    )
+    return field as Field
+  })
+}
+
+/** The node stores a migrated eventual or causal field under its first type. */
+function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
+  const of = local.find(each => each === field)?.of
+  const record = of && (shown[of].lens?.shape ?? shown[of])
+  return record?.children.find(([label]) => label === field.label)?.[1] ?? field.type
+}
+
+/** Makes the part of a node that sends and receives single rows. */
+export function rowsPartOf(plan: Plan, onDemand: string | undefined, _options: NodeOptions): Part {
+  onDemandFields(plan, onDemand && JSON.parse(onDemand))
+  return { name: 'rows' }
+}
