@@ -30,6 +30,8 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   readonly initial?: State
   readonly codec?: MessageCodec<Message>
 
+  /** Reads the records that belong to confirmed state, before the outbox is joined with that. */
+  classesLoaded?(context: StepContext & State, event: NodeStart): void
   /** Reads its records. Not called for a part that is added later: that one has none. */
   start?(context: StepContext & State, event: NodeStart): void
   request?(context: StepContext & State, event: RequestEvent<Request>): void

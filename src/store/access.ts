@@ -16,8 +16,6 @@ import type { Plan } from './plan'
 /** The rows that a peer may read. */
 export interface RowAccess {
   readonly readers: RowReaders
-  /** A hash of its user. */
-  readonly user: number
   /** They count as hidden fields. */
   readonly markers: readonly string[]
 }

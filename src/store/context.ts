@@ -52,6 +52,7 @@ export interface StoreContext extends StoreHost {
   readonly refusal: () => string
   /** True if there are peers that may say who the members are. */
   readonly isWaitedFor: boolean
+  readonly firstSync: () => { readonly isDone: boolean }
   /** The undo records that the store found when it first got its storage. */
   undoRecords?: UndoRecords | undefined
   /** Set on a client with rules. */

@@ -15,7 +15,7 @@ import { isInitialWriter } from '../core/clock/initial-writer'
 import { countReplicas } from '../core/clock/replica-map'
 import { DecodeError } from '../core/codec/decode-error'
 import { readContext, writeContext } from '../core/codec/replica-map'
-import { covers, isHistory, parseList } from '../node/field-set'
+import { covers, historyOf, isHistory, parseList } from '../node/field-set'
 import type { DataClass } from '../node/node-message'
 import { classes } from '../node/node-message'
 import { heldLimits } from '../node/node-state'
@@ -46,7 +46,7 @@ const lengthsAt = 3
 /** The bytes of all data of a store. Equal content gives equal bytes. */
 export function exported(context: StoreContext, options?: ExportOptions): Uint8Array {
   const state = context.state()
-  const lacks = state.partial.lacks.filter(name => !isHistory(name))
+  const lacks = lacksIn(context)
   const isStripped = options?.history === false
   const formOf = (type: AnyCrdt): AnyCrdt =>
     options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
@@ -67,6 +67,10 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
   })
   return joined(3, [data, outbox])
 }
+
+/** Returns the hidden fields of a store, and the markers of its single rows. */
+const lacksIn = (context: StoreContext): readonly string[] =>
+  context.state().partial.lacks.filter(name => classes.every(of => name !== historyOf(of)))
 
 const outboxMark = 0x6d786f31
 
@@ -171,6 +175,13 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
     .map(of => ({ of, type: context.plan[of] }))
     .every(part => covers(lacksOf(state, part), fieldsOf(state, part, without)))
   const isEmpty = classes.every(of => countReplicas(shownOf(state, of).seen) === 0)
+  invariant(
+    lacksIn(context).every(name => !isHistory(name) || without.includes(name)),
+    'permission',
+    () => {
+      return 'Import: this store holds only some rows, so it could not pass on those of the export. Import it on the server.'
+    },
+  )
   invariant(isEmpty || lacksAll, 'permission', () => {
     return `Import: this export comes from a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or sync with the store that exported it.`
   })

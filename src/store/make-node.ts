@@ -119,7 +119,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
       name === 'recovery'
         ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
         : name === 'rows'
-          ? features.rows.get().rowsPartOf(plan, how.onDemand, options)
+          ? features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
           : name === 'calls' || name === 'actions'
             ? features.calls.get().partOf(name, options)
             : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)

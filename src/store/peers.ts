@@ -255,13 +255,17 @@ export class Peers implements LinkEvents, ShellPeers {
   #follow(peer: LinkedPeer, isNew: boolean): void {
     const { plan, rights } = this.host
     const { inbound } = this.shell
-    const { name, role, hasOutbox, isDialed, received } = peer
+    const { name, role, hasOutbox, isDialed, given, received } = peer
     this.access?.follow(peer, isNew)
     rights.follow(peer)
     const last = this.known.get(name)
     const rows = this.access?.rowsOf(peer)
     const hidden = hiddenOf(peer, plan).concat(rows?.markers ?? [])
-    const view = [rows?.user, ...hidden].join('\n')
+    // The readable rows depend on these, and both sides must start over together.
+    const view = JSON.stringify([
+      hiddenOf(peer, plan),
+      [given, received].map(each => [each?.user, each?.forward, each?.members]),
+    ])
     const denied = deniedBy(peer, plan)
     if (!isNew) {
       if (last?.view === view) return

@@ -7,7 +7,7 @@
 import { contextLeq, countDots, joinContexts } from '../core/clock/causal-context'
 import { classes, type DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
-import { confirmedOf, savedOf, shownOf } from '../node/outbox/context'
+import { baseOf, confirmedOf, savedOf, shownOf } from '../node/outbox/context'
 import { hasDots } from '../node/outbox/ledger'
 import { awaitsServer, countPending, isConfirmedSynced, knownBy, reachesServer } from '../node/outbox/queries'
 import { schemaStatus } from '../node/schema/status'
@@ -81,7 +81,7 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   const { follower } = node.outbox[of]
   if (follower !== undefined && awaitsServer(node)) {
     if (!isConfirmedSynced(node, of)) return
-    const [last, confirmed] = [marks.synced, confirmedOf(node, of).state as StructState]
+    const [last, confirmed] = [marks.synced, baseOf(node, of).state as StructState]
     const isPending =
       follower.hasPending &&
       !contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))

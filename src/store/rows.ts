@@ -5,12 +5,23 @@
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { NodeOptions } from '../node/node-state'
+import { confirmedOf } from '../node/outbox/context'
+import { hasDots } from '../node/outbox/ledger'
+import { awaitsServer } from '../node/outbox/queries'
 import type { Part } from '../node/part'
+import type { ReplicatedCode } from '../node/replicated/peers'
+import { settingsOf } from '../node/replicated/settings'
 import { whyNoRows } from '../node/rows/cells'
-import { type Filter, filterOf, matches } from '../node/rows/filter'
+import type { RowMap } from '../node/rows/fields'
+import { type Filter, filterOf, isCovered, matches } from '../node/rows/filter'
+import { markersFor, rowsMarker } from '../node/rows/markers'
+import { type RowsRequest, rowsPart } from '../node/rows/part'
+import { noFilters, type WithRows } from '../node/rows/state'
 import { filter as filterView } from '../replica/views/map-values'
+import { behindView } from '../types/champ-view'
+import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StoreContext } from './context'
-import { type Field, type Plan, shownFields } from './plan'
+import { type Field, type LocalField, type Plan, shownFields } from './plan'
 import type { Subscribe } from './watchers'
 
 /** The rows that a filter selects. */
@@ -89,7 +100,7 @@ export const selecting = (filter: Filter): ((all: AnyRows) => AnyRows) =>
 /** Returns the handle of some rows of an eventual or causal map. */
 export function localRows(
   context: StoreContext,
-  field: Field,
+  field: LocalField,
   given: unknown,
   read: () => unknown,
 ): RowsHandle<Rows<AnyRows>> {
@@ -97,17 +108,36 @@ export function localRows(
     const select = selecting(filter)
     let last: Rows<AnyRows> | undefined
     const current = (): Rows<AnyRows> => {
-      const [value, isComplete] = [select(read() as AnyRows), true]
+      const [value, isComplete] = [select(read() as AnyRows), hasAllRows(context, field, filter)]
       if (last?.value !== value || last.isComplete !== isComplete) last = Object.freeze({ value, isComplete })
       return last
+    }
+    const watched = context.watchers.watch(current)
+    const count = (count: 1 | -1): void => {
+      if (!context.isClosed && context.options.onDemand?.includes(field.label))
+        context.take<RowsRequest>({ kind: 'rows', filter, count })
     }
     return {
       get value() {
         return current()
       },
-      subscribe: context.watchers.watch(current).subscribe,
+      subscribe(listener, options) {
+        count(1)
+        const unsubscribe = watched.subscribe(listener, options)
+        return () => {
+          unsubscribe()
+          count(-1)
+        }
+      },
     }
   })
+}
+
+function hasAllRows(context: StoreContext, { name, of }: LocalField, filter: Filter): boolean {
+  const state = context.state<Partial<WithRows>>()
+  if (state.partial.lacks.includes(rowsMarker(of, name))) return isCovered(filter, state.rows?.[of].loaded ?? noFilters)
+  // The map is whole, once anything has come from the server.
+  return !awaitsServer(state) || context.firstSync().isDone || hasDots(confirmedOf(state, of).seen)
 }
 
 /** Returns the fields that the option `onDemand` names. Throws `InvariantError` if it is invalid. */
@@ -135,7 +165,22 @@ function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
 }
 
 /** Makes the part of a node that sends and receives single rows. */
-export function rowsPartOf(plan: Plan, onDemand: string | undefined, _options: NodeOptions): Part {
-  onDemandFields(plan, onDemand && JSON.parse(onDemand))
-  return { name: 'rows' }
+export function rowsPartOf(plan: Plan, onDemand: string | undefined, options: NodeOptions, code: ReplicatedCode): Part {
+  const maps = mapsOf(plan)
+  const names = onDemandFields(plan, onDemand && JSON.parse(onDemand)).map(({ name }) => name)
+  return rowsPart({
+    ...settingsOf(options, code),
+    maps,
+    onDemand: maps.flatMap(({ name }) => (names.includes(name) ? name : [])),
+    markersOf: some => markersFor(some, plan.local),
+  })
 }
+
+const mapsOf = /* @__PURE__ */ memoByIdentity((plan: Plan): readonly RowMap[] =>
+  shownFields(plan.local).flatMap(field => {
+    const { name, of, at, type, datum } = field
+    if (whyNoRows(shownTypeOf(plan, field), datum.guarantee) !== undefined) return []
+    const { show } = behindView(fieldView(plan[of], plan[of].bottom, at) as object) as Pick<RowMap, 'show'>
+    return { name, of, at, type, cell: (type as AnyCrdt & Pick<RowMap, 'cell'>).cell, show }
+  }),
+)

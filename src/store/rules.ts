@@ -111,7 +111,7 @@ export class RuledAccess implements Access {
     const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
     const hash = hashWriter(0)
     hash.value(user)
-    return { readers, user: hash.hash(), markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
+    return { readers, markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
   }
 
   permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {

@@ -12,6 +12,7 @@ import { isAlone, votersOf } from '../../node/members'
 import { classes } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import type { Mutable } from '../../node/part'
+import { rowsHooks } from '../../node/rows/hooks'
 import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation, withOutgoing } from './follow-ups'
@@ -178,6 +179,7 @@ export function publish(context: ActionsContext, settings: ActionsSettings, { de
   for (const [peer, { answers, hasEdits }] of replies)
     for (let from = 0; from < answers.length; from += answersMax) {
       const [some, dots] = [answers.slice(from, from + answersMax), hasEdits ? all : undefined]
+      for (const of of dots ? classes : []) rowsHooks(context)?.mention(context, peer, of, all[of])
       send<CallsMessage>(context, peer, { to: 'calls', answers: some, dots, handed: undefined })
     }
   const { actions } = context

@@ -14,7 +14,7 @@ import type { StepContext } from '../part'
 import { setLacks } from '../replicated/lacks'
 import { lacksOf } from '../replicated/partial-state'
 import { agree, joinLedgers } from './agreement'
-import { confirmedOf, followerOf, setClass, setFollower } from './context'
+import { baseOf, confirmedOf, followerOf, setClass, setFollower } from './context'
 import { claimOf } from './follow'
 import { hasDots } from './ledger'
 import type { Outbox } from './pages'
@@ -28,8 +28,8 @@ export function compareTakenOver(
   of: DataClass,
   previous: NodeState,
 ): readonly [stored: Outbox, memory: Outbox, winner: Replica<AnyCrdt> | undefined] {
-  const stored = { ...claimOf(context, settings[of]), version: confirmedOf(context, of) }
-  const version = confirmedOf(previous, of)
+  const stored = { ...claimOf(context, settings[of]), version: baseOf(context, of) }
+  const version = baseOf(previous, of)
   const memory = {
     seen: version.seen,
     ledger: previous.outbox[of].ledger,
@@ -57,5 +57,5 @@ export function compareTakenOver(
   const second = settled(theirs.outbox, memory)
   const first = settled(ours.outbox, { ...stored, reported: memory.ledger.voids })
   setLacks(context, settings, of, winner.lacks)
-  return [first, second, canMerge ? undefined : winner.version]
+  return [first, second, canMerge ? undefined : confirmedOf(winner === memory ? previous : context, of)]
 }

@@ -28,7 +28,9 @@ import {
 } from './state'
 
 /** A node, or one in the middle of a step. */
-export type OfNode = Pick<NodeState, 'outbox' | DataClass>
+export type OfNode = Pick<NodeState, 'outbox' | DataClass> & {
+  readonly rows?: Readonly<Record<DataClass, { readonly table: readonly unknown[] }>>
+}
 
 /** Returns the replica that the application sees. */
 export function shownOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
@@ -38,6 +40,14 @@ export function shownOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
 /** Returns the confirmed state that is in use and on disk. */
 export function confirmedOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
   return node.outbox[of].follower?.reset?.old ?? node[of].sync.replica
+}
+
+/** Returns confirmed state with the single rows that a follower holds beside it (`rows/`). Pending changes build on this. */
+export function baseOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
+  const [confirmed, table] = [confirmedOf(node, of), node.rows?.[of].table]
+  return table?.length
+    ? { ...confirmed, state: confirmed.state.map((part: unknown, at: number) => table[at] ?? part) }
+    : confirmed
 }
 
 /** Returns the shown dots that would survive a crash. */

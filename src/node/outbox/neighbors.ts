@@ -19,6 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { elsewhere, sizeProblem } from '../replicated/memory-limits'
+import { rowsHooks } from '../rows/hooks'
 import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
 import {
@@ -147,6 +148,7 @@ function hasConfirmed(
 ): boolean {
   const { of } = settings
   if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) return false
+  if (rowsHooks(context)?.hasRowsOf(context, name) === false) return false
   const { ledger } = context.outbox[of]
   if (contextsDisjoint(needsWhole, missingAnywhere(ledger))) return true
   const hidden = unite(contactOf(context, name).hello?.lacks[of] ?? noFields, lacksFor(context, settings, name))

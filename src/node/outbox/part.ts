@@ -96,6 +96,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
   const { options } = settings
   const previous = event.previous?.outbox.role === 'follower' ? event.previous : undefined
   loadClasses(context, settings, event)
+  for (const part of context.parts) part.classesLoaded?.(context, event)
   const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
   const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
   const decides = options.decides || options.isRelayed || wasEdge || votersOf(context.members).includes(context.self)

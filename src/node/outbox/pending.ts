@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { schemasOf } from '../schema/state'
 import { namesHeld } from '../sync/leaf-fields'
-import { confirmedOf, followerOf, type OfNode, setFollower } from './context'
+import { baseOf, confirmedOf, followerOf, type OfNode, setFollower } from './context'
 import { dotsOf, type Entry } from './entry'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import { entriesOf } from './pages'
@@ -77,7 +77,7 @@ export function rebuildShown(context: StepContext, settings: OfClass, joined?: D
   const { of, type } = settings
   const { shown, isExact } = followerOf(context, of)
   const dots = pendingDots(context, settings)
-  let version = joined ?? withoutDots(confirmedOf(context, of), dots)
+  let version = joined ?? withoutDots(baseOf(context, of), dots)
   if (!joined) for (const { delta } of pendingOf(context, settings)) version = merge(type, version, delta)
   const hasPending = hasDots(dots)
   setFollower(context, of, {

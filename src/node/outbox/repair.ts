@@ -23,7 +23,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
-import { type FieldSet, fieldSet, hasField, historyOf, minus, noFields, sameFields, unite } from '../field-set'
+import { type FieldSet, hasField, noFields, sameFields, unite } from '../field-set'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
@@ -31,6 +31,7 @@ import { withoutEdition } from '../old-storage/retired-writers'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { lacksOf } from '../replicated/partial-state'
+import { withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
@@ -87,12 +88,12 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  // A repair without history still has all that its changes show.
-  const history = fieldSet([historyOf(of)])
-  const lacks = minus(unite(repair.lacks, lacksFor(context, settings[of], from)), history)
+  // A repair without history still has all that its changes show. One without some rows has none of their map.
+  const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
+  const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
   // A client of an earlier release could not change the fields that it lacked.
   const own = mapReplicas(repair.unverified, (runs, id) => (ownerOf(id) === ownerOf(from) ? runs : undefined))
-  const offer = { delta, ledger, lacks, ...(sameFields(lacks, minus(repair.lacks, history)) && { complete: own }) }
+  const offer = { delta, ledger, lacks, ...(sameFields(lacks, lacked) && { complete: own }) }
   const gains = gainsOf(type, held, offer)
   const refuseAll = (next: Confirmed, reason: string): readonly [Confirmed, Reason[]] => [
     hasTooManyWriters(judging, held, next) ? held : next,
@@ -150,7 +151,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
   if (next !== held) refuseForged(type, held.replica, next.replica, checked)
-  const all = [...refusals, ...hiddenRefusals(type, held, offer, repair.lacks)]
+  const all = [...refusals, ...hiddenRefusals(type, held, offer, lacked)]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
   const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'

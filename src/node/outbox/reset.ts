@@ -27,8 +27,9 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
 import { lacksOf } from '../replicated/partial-state'
+import { rowsHooks } from '../rows/hooks'
 import { fieldsAcross } from '../sync/leaf-fields'
-import { contactOf, followerOf, isServer, markDirty, setClass, setFollower, setLink } from './context'
+import { baseOf, contactOf, followerOf, isServer, markDirty, setClass, setFollower, setLink } from './context'
 import { claimOf, endLinks, follow } from './follow'
 import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
@@ -94,7 +95,11 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   if (reset === undefined || !(reset.isEmpty || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))))
     return
   const { old, ledger, lacks } = reset
-  const base = { version: old, ledger: context.outbox[of].ledger, lacks: lacksOf(context, settings[of]) }
+  const base = {
+    version: baseOf(context, of),
+    ledger: context.outbox[of].ledger,
+    lacks: lacksOf(context, settings[of]),
+  }
   const held = subtractContexts(old.seen, missingAnywhere(base.ledger))
   const lost = subtractContexts(
     subtractContexts(held, outbox.dots),
@@ -124,7 +129,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     ),
   })
   setLacks(context, settings, of, lacks)
-  if (!settleAfterReset(context, settings, of, base, { version: replica, ledger, lacks }))
+  rowsHooks(context)?.afterReset(context, of, base.version)
+  if (!settleAfterReset(context, settings, of, base, { version: baseOf(context, of), ledger, lacks }))
     rebuildShown(context, settings[of])
   // Entries that the old state had decided may be due again.
   for (const [name, { hello }] of context.outbox.contacts)

@@ -16,6 +16,7 @@ import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
+import { hasMarkedMaps } from '../rows/markers'
 import type { SyncState } from '../sync/sync-state'
 import { unknownPeer } from '../sync/sync-state'
 import { contactOf, followerOf, setFollower, setLink } from './context'
@@ -26,10 +27,18 @@ import type { OutboxSettings } from './settings'
 import { postInOrder } from './submit'
 
 /** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
-export function isSecondServer({ outbox, members }: StepContext, name: string): boolean {
+export function isSecondServer({ outbox, members, partial }: StepContext, name: string): boolean {
+  // Single rows come from the upstream, and must not fall behind the other fields.
+  if (hasMarkedMaps(partial.lacks)) return false
   const { upstream = name, contacts } = outbox
   const areMembers = [name, upstream].every(each => votersOf(members).includes(each))
   return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
+}
+
+/** Keeps a sync machine from offering a server what that seems to lack. */
+export function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
+  const out = (context[of].sync as SyncState<AnyCrdt>).peers.get(name)?.out
+  if (out?.isSlow === false) tell(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
 }
 
 /** Sends a server the confirmed changes that came from elsewhere. They precede the entries that may depend on them. */
@@ -40,7 +49,7 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
     const { seen, out } = peers.get(name) ?? unknownPeer
     if (out === undefined || followerOf(context, of).reset !== undefined) continue
     // The sync machine would send them too, but without the ledger.
-    if (!out.isSlow) tell(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
+    stopSending(context, settings, name, of)
     if (contextLeq(replica.seen, joinContexts(seen, contactOf(context, name)[of].offered ?? seen))) continue
     const { type } = settings[of]
     const bytes = encodeQuickly(type, loggedChanges(type, replica, seen).delta)

@@ -32,6 +32,7 @@ import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
 import { hasMissed } from './author-versions'
 import {
   addIrreversible,
+  baseOf,
   confirmedOf,
   contactOf,
   followerOf,
@@ -69,7 +70,7 @@ export function settleOutbox(
     version,
     ledger: baseLedger,
     lacks,
-  } = base ?? { version: confirmedOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
+  } = base ?? { version: baseOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
   const { outbox: before, reported } = followerOf(context, of)
   const entries = withSeeds(type, allEntries(type, before, schemasOf(context)), base?.lostSeeds ?? [])
   const [open, start] = undecidedIn(type, version, baseLedger, entries)

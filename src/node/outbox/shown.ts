@@ -19,7 +19,7 @@ import type { StepContext } from '../part'
 import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
-import { confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower } from './context'
+import { baseOf, confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
 import { joinOf, withoutFirst } from './pages'
@@ -70,7 +70,7 @@ export function startFollower(
 export function showConfirmed(context: StepContext, settings: ClassSettings, deltas: readonly Delta<AnyCrdt>[]): void {
   const { of, type } = settings
   const { shown, outbox, hasPending, isExact } = followerOf(context, of)
-  const confirmed = confirmedOf(context, of)
+  const confirmed = baseOf(context, of)
   for (const delta of deltas) refuseFork(shown, delta)
   if (!hasPending) {
     copyFollower(context, of).shown = replicaOf(shown.id, confirmed, confirmed.log)
@@ -79,8 +79,11 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
   const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
   // Without history, an own change comes back with the facts that this store lacked to apply it.
   const mayDiffer = !isExact || hasField(lacksOf(context, settings), historyOf(of))
+  // A merge would take single rows for deleted, since a delta does not have them.
   const next =
-    decides && mayDiffer ? undefined : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
+    (decides && mayDiffer) || 'rows' in context
+      ? undefined
+      : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
   const isDrained = decides && !hasDots(pendingDots(context, settings))
   // Different stamps mean that the authority has lowered those of a change that another tab submitted.
   if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)

@@ -12,6 +12,7 @@ import {
   subtractContexts,
 } from '../../core/clock/causal-context'
 import { emptyReplicaMap } from '../../core/clock/replica-map'
+import { partFor } from '../effects'
 import {
   covers,
   type FieldSet,
@@ -31,6 +32,8 @@ import { tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
+import { rowsHooks } from '../rows/hooks'
+import { markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
 import { agree, canCombine, hasLostRewrite, listedFields, waitsForMissing, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { claimOf } from './follow'
@@ -80,6 +83,8 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   if (eventual.action !== 'open' || causal.action !== 'open') return
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)
+  if (classes.some(of => markedMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
+  rowsHooks(context)?.serve(context, from, asked)
 }
 
 /** Connects a sync machine to a follower. An authority also gives it the handshake that `follow` stands for. */
@@ -108,14 +113,17 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
 
 /** Returns true if a follower has content that this store lacks. */
 export function isAhead(context: StepContext, settings: OutboxSettings, of: DataClass, { claims }: Follow): boolean {
-  return hasMore(claims[of], claimOf(context, settings[of]))
+  return hasMore(claims[of], claimOf(context, settings[of]), of)
 }
 
 /** Returns true if a claim has content that another one lacks. */
-function hasMore(theirs: Claim, ours: Claim): boolean {
+function hasMore(theirs: Claim, ours: Claim, of: DataClass): boolean {
   if (!contextLeq(theirs.seen, ours.seen)) return true
   if (!hasDots(missingAnywhere(ours.ledger))) return false
-  return listedFields(theirs.ledger, ours.ledger, theirs.lacks).some(field => {
+  const lacks = withMarkedMaps(theirs.lacks, of)
+  return listedFields(theirs.ledger, ours.ledger, lacks).some(field => {
+    // An inverse set lists the fields that it has, and so also the markers.
+    if (field !== undefined && hasField(lacks, field)) return false
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
     return !contextsDisjoint(fillable, theirs.seen)
   })
@@ -131,7 +139,7 @@ export function hiddenFrom(context: StepContext, settings: ClassSettings, name: 
   return hiddenFor(context, name).length === 0
     ? noFields
     : unite(
-        minus(lacksFor(context, settings, name), lacksOf(context, settings)),
+        withoutUser(minus(lacksFor(context, settings, name), lacksOf(context, settings)), settings.of),
         fieldSet(hiddenFor(context, name).filter(field => field === historyOf(settings.of))),
       )
 }
@@ -160,7 +168,7 @@ function verdictOn(
     reasons: [],
     doubtful: none,
   }
-  const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours)
+  const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours, of)
   const fits = hasDots(theirs.seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&

@@ -10,10 +10,11 @@ import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
+import { hasMarkedMaps } from '../rows/markers'
 import { contactOf, isServer, ownerOf, savedOf, startTimer } from './context'
 import { hasDots } from './ledger'
 import { sendAccepted } from './neighbors'
-import { isSecondServer, passOn } from './second-server'
+import { isSecondServer, passOn, stopSending } from './second-server'
 import type { OutboxSettings } from './settings'
 import type { Follower } from './state'
 import { isOpenTo, submitTo } from './submit'
@@ -26,6 +27,9 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
     if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
     if (source?.isOpen && hasSecondServer) passOn(context, settings, name)
+    // The server's copy lacks the dots that came with single rows.
+    if (name === upstream && hasMarkedMaps(context.partial.lacks) && isServer(context.outbox, contactOf(context, name)))
+      for (const of of classes) stopSending(context, settings, name, of)
     if (isSink && role === 'follower') for (const of of classes) sendAccepted(context, settings, name, of)
     submitTo(context, settings, name, of => role === 'follower' && getsEntries(context, settings[of], name))
   }

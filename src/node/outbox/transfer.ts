@@ -16,7 +16,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
-import { addIrreversible, addVoids, confirmedOf, markDirty, setFollower, shownOf } from './context'
+import { addIrreversible, addVoids, baseOf, markDirty, setFollower, shownOf } from './context'
 import type { Exported } from './entry'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots } from './ledger'
@@ -28,7 +28,7 @@ import type { OutboxSettings } from './settings'
 export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMerged: boolean): Exported {
   const { ledger, follower } = state.outbox[of]
   const isApart = !isMerged && follower?.hasPending === true && awaitsServer(state)
-  const version = isApart ? confirmedOf(state, of) : shownOf(state, of)
+  const version = isApart ? baseOf(state, of) : shownOf(state, of)
   const entries = isApart ? allEntries(type, follower.outbox, schemasOf(state)) : []
   return {
     version,

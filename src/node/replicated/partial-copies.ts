@@ -4,7 +4,16 @@
  * A copy only sends. The changes of its peers arrive whole, as entries.
  */
 
-import { contextLeq, joinContexts } from '../../core/clock/causal-context'
+import {
+  contextLeq,
+  joinContexts,
+  runReaching,
+  sameContexts,
+  subtractContexts,
+  subtractRuns,
+} from '../../core/clock/causal-context'
+import { getOf, mapReplicas } from '../../core/clock/replica-map'
+import { marksWithin } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDeltaLog, logDelta, loggedDeltas, makeDelta, replicaOf, withoutHistory } from '../../replica/replica'
@@ -15,6 +24,9 @@ import { declaredField, openStruct } from '../../types/struct'
 import type { FieldSet } from '../field-set'
 import { hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
+import { allDotsMarker, withMarkedMaps } from '../rows/markers'
+import { namesHeld } from '../sync/leaf-fields'
+import { sendsOnly } from '../sync/rejection'
 import type { SyncEvent, SyncView } from '../sync/sync'
 import { withoutPast } from '../sync/without-past'
 import type { Told } from './class-data'
@@ -50,12 +62,13 @@ function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
 }
 
 function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSettings, hidden: FieldSet): PartialCopy {
+  const omitted = withMarkedMaps(hidden, of)
   // Of a type that is no open record nothing is left, because its bytes would be of another type.
   const type = openStruct(
-    Object.fromEntries(whole.children.filter(([name]) => whole.isOpen && !hasField(hidden, name))),
+    Object.fromEntries(whole.children.filter(([name]) => whole.isOpen && !hasField(omitted, name))),
   )
   const { sync, disk } = context[of]
-  const part = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => partOf(whole, { type, hidden }, version)
+  const part = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => partOf(whole, { type, omitted }, version)
   const isStripped = lacksHistory({ of, hidden })
   const log = [...(isStripped ? [] : loggedDeltas(sync.replica.log))].reduceRight(
     (all, delta) => logDelta(all, part(delta)),
@@ -66,7 +79,7 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
     isStripped ? withoutHistory(type, part(sync.replica)) : part(sync.replica),
     log,
   )
-  const machine = machineOf(type, () => 'A store with a read list or without history cannot send confirmed state.')
+  const machine = machineOf(type, sendsOnly)
   // Members read all fields, so they sync with the main machine.
   const start = { kind: 'start', replica, members: [], epoch: context.members.epoch, saved: disk.saved } as const
   const number = context.partial.count + 1
@@ -76,6 +89,8 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
     number,
     of,
     hidden,
+    omitted,
+    isQuiet: omitted !== hidden && !hasField(hidden, allDotsMarker(of)),
     hasRevivals: isStripped && hasRevivals(replica),
     type,
     machine,
@@ -86,13 +101,13 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
 
 function partOf(
   whole: AnyCrdt,
-  { type, hidden }: Pick<PartialCopy, 'type' | 'hidden'>,
+  { type, omitted }: Pick<PartialCopy, 'type' | 'omitted'>,
   version: Delta<AnyCrdt>,
 ): Delta<AnyCrdt> {
   const { names, seen, ahead, chains, stamp } = version
   const all = version.state as StructState
   const declared = type.children.map(([name]) => all[declaredField(whole, name)?.at as number])
-  const carried = carriedIn(whole, all).filter(({ name }) => !hasField(hidden, name))
+  const carried = carriedIn(whole, all).filter(({ name }) => !hasField(omitted, name))
   return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, withCarried(type, declared, carried))
 }
 
@@ -109,6 +124,33 @@ export function tellCopy(context: StepContext, copy: PartialCopy, told: Told): v
     else if (effect.kind !== 'joined') carryOut(context, of, number, effect)
 }
 
+function hasNoEffect({ type, sync: { replica } }: PartialCopy, part: Delta<AnyCrdt>): boolean {
+  if (namesHeld(type, part.state).length > 0) return false
+  return part.names || merge(type, replica, part).state === replica.state
+}
+
+/** Adds the dots that a quiet copy has skipped right before a change, or each of them would leave a gap for good. */
+function withSkippedDots(
+  context: StepContext,
+  { of, sync: { replica } }: PartialCopy,
+  part: Delta<AnyCrdt>,
+): Delta<AnyCrdt> {
+  const all = context[of].sync.replica.seen
+  const later = context.gained.reduce(
+    (dots, gain) => (gain.of === of && gain.delta ? joinContexts(dots, gain.delta.seen) : dots),
+    replica.seen,
+  )
+  const seen = mapReplicas(part.seen, (runs, id) => {
+    const skipped = subtractRuns(getOf(all, id) ?? [], getOf(later, id) ?? [])
+    const from = skipped[runReaching(skipped, runs[0] as number)] ?? Number.POSITIVE_INFINITY
+    return from < (runs[0] as number) ? runs.with(0, from) : runs
+  })
+  const ahead = subtractContexts(part.ahead, subtractContexts(all, later))
+  if (sameContexts(seen, part.seen) && ahead === part.ahead) return part
+  const chains = marksWithin(replica.chains, part.chains, seen)
+  return makeDelta<AnyCrdt>(part.names, seen, ahead, chains, part.stamp, part.state)
+}
+
 /** Adds what confirmed state has gained to its copies. Returns the peers that got nothing, because they must reset. */
 export function growCopies(
   context: StepContext,
@@ -120,7 +162,9 @@ export function growCopies(
     if (copy.of !== of) continue
     const { replica: before } = copy.sync
     if (contextLeq(gained.seen, before.seen)) continue
-    const part = partOf(type, copy, gained)
+    const own = partOf(type, copy, gained)
+    if (copy.isQuiet && hasNoEffect(copy, own)) continue
+    const part = copy.isQuiet ? withSkippedDots(context, copy, own) : own
     const whole = (): Delta<AnyCrdt> => partOf(type, copy, context[of].sync.replica)
     const delta = lacksHistory(copy) ? visibleNews(copy, part, whole) : part
     // Confirmed state may have gained more in this step, which `whole` includes.

@@ -30,6 +30,10 @@ export interface PartialCopy {
   readonly number: number
   readonly of: DataClass
   readonly hidden: FieldSet
+  /** The fields that it leaves out: the hidden ones, and the maps that travel row by row. */
+  readonly omitted: FieldSet
+  /** True if its peers do not learn of changes that have no content for them. */
+  readonly isQuiet: boolean
   /** True if it is a copy without history, in which a deletion was undone. */
   readonly hasRevivals: boolean
   readonly type: AnyCrdt
@@ -89,7 +93,10 @@ interface OfClass {
 export function fieldsOf(node: Pick<OfNode, 'partial'>, { of, type }: OfClass, list: readonly string[]): FieldSet {
   if (list.length === 0) return noFields
   const { names, read, [of]: rule = noFields } = parseList(list)
-  const fields = unite(rule, fieldSet(names.filter(name => declaredField(type, name) || name === historyOf(of))))
+  const fields = unite(
+    rule,
+    fieldSet(names.filter(name => declaredField(type, name) || name.startsWith(historyOf(of)))),
+  )
   if (read === undefined) return fields
   const { withUnknown, lacks } = node.partial
   const counts =

@@ -24,17 +24,26 @@ export function visibleNews(copy: PartialCopy, gained: Delta<AnyCrdt>, whole: ()
   const { type, sync } = copy
   const sequences = sequencesIn(gained.state)
   const newsIn = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => diff(type, version, sync.replica)
-  const needsDeleteLogs = ({ revivals, floor, pending }: SequenceState): boolean =>
-    revivals.length > 0 || floor.ids.length > 0 || (copy.hasRevivals && pending.lost.ids.length > 0)
-  if (sequences.some(needsDeleteLogs)) return newsIn(withoutHistory(type, whole()))
-  const deletesOwn = ({ writerLogs, pending }: SequenceState): boolean =>
-    !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), gained.seen)
-  if (sequences.some(deletesOwn) || !contextsDisjoint(sync.replica.ahead, gained.seen))
+  if (sequences.some(each => needsDeleteLogs(each, copy.hasRevivals))) return newsIn(withoutHistory(type, whole()))
+  if (sequences.some(each => deletesOwn(each, gained.seen)) || !contextsDisjoint(sync.replica.ahead, gained.seen))
     return newsIn(withoutHistory(type, merge(type, sync.replica, gained)))
   // The join drops an edit of a deleted list item.
   return sequences.some(({ pending }) => pending.patches.length > 0)
     ? newsIn(merge(type, sync.replica, gained))
     : gained
+}
+
+const needsDeleteLogs = ({ revivals, floor, pending }: SequenceState, hasRevivals: boolean): boolean =>
+  revivals.length > 0 || floor.ids.length > 0 || (hasRevivals && pending.lost.ids.length > 0)
+
+const deletesOwn = ({ writerLogs, pending }: SequenceState, dots: CausalContext): boolean =>
+  !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), dots)
+
+/** Returns true if a part of a change with some dots has no hidden text, and has its effect on any state without history. */
+export function isPlainEdit(edit: unknown, dots: CausalContext): boolean {
+  return sequencesIn(edit).every(
+    each => !needsDeleteLogs(each, true) && !deletesOwn(each, dots) && each.pending.patches.length === 0,
+  )
 }
 
 export const hasRevivals = ({ state }: Delta<AnyCrdt>): boolean => revivalsIn(state).length > 0

@@ -5,8 +5,8 @@
  * store resets when its markers change, and a member cannot have any.
  */
 
-import { type FieldSet, fieldSet, historyOf, unite } from '../field-set'
-import type { DataClass } from '../node-message'
+import { type FieldSet, fieldSet, historyOf, isHistory, unite } from '../field-set'
+import { classes, type DataClass } from '../node-message'
 
 /** By the stored name of a field, returns true if a peer may read a row. */
 export type RowReaders = ReadonlyMap<string, (key: string, row: unknown) => boolean>
@@ -29,11 +29,22 @@ export function markedMaps(fields: FieldSet, of: DataClass): string[] {
   return withKind(fields, of, '/').map(name => name.slice(length))
 }
 
+/** Returns true if a list of hidden fields marks a map. */
+export const hasMarkedMaps = (list: readonly string[]): boolean =>
+  list.some(name => classes.some(of => name.startsWith(rowsMarker(of, ''))))
+
 /** Adds the marked maps themselves. */
 export function withMarkedMaps(fields: FieldSet, of: DataClass): FieldSet {
   const maps = markedMaps(fields, of)
   return maps.length === 0 ? fields : unite(fields, fieldSet(maps))
 }
+
+/** Returns only the true fields: no markers, and no history. */
+export const withoutMarkers = ({ names, isInverse }: FieldSet): FieldSet =>
+  fieldSet(
+    [...names].filter(name => !isHistory(name)),
+    isInverse,
+  )
 
 /** Returns hidden fields that do not depend on the user, so that all users can share a copy. */
 export function withoutUser(fields: FieldSet, of: DataClass): FieldSet {

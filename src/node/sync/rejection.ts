@@ -48,3 +48,6 @@ export interface Span {
   readonly fromMs: number
   readonly toMs: number
 }
+
+/** The `canApply` of a machine that only sends. Its peers may have dots that it has skipped. */
+export const sendsOnly = (): string => 'A store that lacks fields, rows or history cannot send confirmed state.'

@@ -19,6 +19,8 @@ export interface Disk {
   }
   /** Returns another storage on the same disk, such as that of the room `~due`. */
   readonly beside: (name: string) => Disk
+  /** The records that are durable now. */
+  readonly records: ReadonlyMap<string, Uint8Array>
   /** Returns a backup of what is durable now. */
   readonly copy: () => Disk
 }
@@ -75,6 +77,7 @@ export function disk(
   const self: Disk = {
     delayMs,
     writtenBytes: 0,
+    records,
     storage: (process, uncopiedId) => ({
       label: 'disk',
       async open(whenFree) {

@@ -14,6 +14,7 @@ import { encodeHead } from '../fragments/fragment'
 import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { restartHandshake, sendHandshake } from '../handshake'
+import { sendsOnly } from '../rejection'
 import { activePeer, editPeer, note, send, setTimer, streamOf } from '../step'
 import { addFlight, restartWait, rewind } from '../stream'
 import type { MessageOf } from '../sync-message'
@@ -155,7 +156,8 @@ function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>):
     out: { life },
   } = peer
   peer.seen = sharedContext(joinContexts(peer.seen, theirs.seen), replica.seen)
-  catchInvalid(step, peer, () => applyDelta(step, peer, life, diff(step.options.type, theirs, replica)))
+  if (step.options.canApply !== sendsOnly)
+    catchInvalid(step, peer, () => applyDelta(step, peer, life, diff(step.options.type, theirs, replica)))
   if (isRefused(step)) return
   peer.transfer = { kind: 'found', life, theirs }
   step.sending?.sendTo(step, name)

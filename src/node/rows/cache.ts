@@ -1,0 +1,256 @@
+/**
+ * Keeps the rows of a follower at the version of its confirmed state.
+ *
+ * The invariant: a row that a pending change touches stays, and has exactly those entries of the outbox that are decided. Patches ensure
+ * that for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
+ */
+
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { champEach, champGet, champUpdate } from '../../core/collections/champ'
+import { logItems } from '../../core/collections/log'
+import { type Delta, replicaOf } from '../../replica/replica'
+import { type AnyCrdt, namedSeen } from '../../types/contract'
+import { dotsIn } from '../change-filter'
+import { lifeIn } from '../effects'
+import type { DataClass } from '../node-message'
+import { confirmedOf, followerOf, setFollower } from '../outbox/context'
+import { dotsOf } from '../outbox/entry'
+import { commonDots, hasDots } from '../outbox/ledger'
+import { entriesOf, type Outbox } from '../outbox/pages'
+import { pendingOf } from '../outbox/pending'
+import { writerIn } from '../replicated/class-data'
+import { schemasOf } from '../schema/state'
+import { contentOf } from './cells'
+import { addWriters, bucketOf, cellsIn, type RowMap, type RowsSettings, type Table, withCells } from './fields'
+import type { PatchEnd } from './messages'
+import { isSelected } from './news'
+import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
+
+/** The rows of one class while a step changes them. */
+export interface Draft {
+  readonly context: RowsContext
+  readonly settings: RowsSettings
+  readonly of: DataClass
+  readonly maps: readonly RowMap[]
+  table: Table
+  readonly kept: Map<string, readonly [RowMap, string]>
+  /** The rows that have come from a store which has the decided entries. */
+  readonly fresh: Set<string>
+}
+
+export function draftOf(context: RowsContext, settings: RowsSettings, of: DataClass): Draft {
+  const { table, kept } = context.rows[of]
+  const maps = cachedMaps(context, settings, of)
+  return { context, settings, of, maps, table, kept: new Map(kept), fresh: new Set() }
+}
+
+const cellIn = ({ table }: Draft, map: RowMap, key: string): unknown => champGet(cellsIn(table, map), key)
+
+function setCell(draft: Draft, map: RowMap, key: string, cell: unknown): void {
+  const next = cell === map.cell.bottom ? undefined : cell
+  draft.table = withCells(
+    draft.table,
+    map,
+    champUpdate(cellsIn(draft.table, map), key, () => next),
+  )
+}
+
+function setFresh(draft: Draft, map: RowMap, key: string, cell: unknown): void {
+  setCell(draft, map, key, cell)
+  draft.fresh.add(rowId(map, key))
+  draft.kept.delete(rowId(map, key))
+}
+
+/** Notes that a row is no longer sent. `finish` removes it, unless something needs it. */
+function drop(draft: Draft, map: RowMap, key: string): void {
+  if (cellIn(draft, map, key) !== undefined) draft.kept.set(rowId(map, key), [map, key])
+}
+
+/** Applies a patch of the upstream. Confirmed state has its dots already. */
+export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: PatchEnd): void {
+  const { context, of } = draft
+  for (const map of draft.maps) {
+    for (const { count, buckets } of end.cleared.filter(each => each.map === map.name && each.buckets.length > 0)) {
+      const cleared = new Set(buckets)
+      champEach(cellsIn(draft.table, map), (_, key) => cleared.has(bucketOf(key, count)) && drop(draft, map, key))
+    }
+    for (const { keys } of end.dropped.filter(each => each.map === map.name))
+      for (const key of keys) drop(draft, map, key)
+    for (const { state } of parts) champEach(cellsIn(state, map), (cell, key) => setFresh(draft, map, key, cell))
+    if (edits === undefined) continue
+    const seen = subtractContexts(confirmedOf(context, of).seen, edits.seen)
+    champEach(cellsIn(edits.state, map), (edit, key) => {
+      const cell = cellIn(draft, map, key)
+      // Only a read rule that is not pure can make the sender wrong about this.
+      if (cell !== undefined) setFresh(draft, map, key, map.cell.join(cell, edit, seen, namedSeen(edits.seen), null))
+    })
+  }
+  const { loaded: before } = context.rows[of]
+  const isSame = end.mode === 'next' && end.added.length + end.removed.length === 0
+  const loaded = isSame ? undefined : new Map(end.mode === 'first' ? [] : before)
+  for (const { id } of end.removed) loaded?.delete(id)
+  for (const filter of end.added)
+    if (draft.maps.some(({ name }) => name === filter.field)) loaded?.set(filter.id, filter)
+  setCache(context, of, { loaded: loaded ?? before, position: end.position, round })
+}
+
+/** The rows of a neighbor, of an import, or of the node that this one replaces. */
+export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
+
+/**
+ * Adds the rows of another store of the same user. Of a row that both should have, the later version stays, also if that is its absence.
+ */
+export function combine(draft: Draft, offered: Offered): void {
+  const { context, of } = draft
+  const { loaded, position } = context.rows[of]
+  const isNewer = offered.position > position
+  const pinned = pinnedRows(draft)
+  const older = new Set<string>()
+  for (const map of draft.maps) {
+    const theirs = cellsIn(offered.table, map)
+    champEach(cellsIn(draft.table, map), (cell, key) => {
+      if (!isNewer || champGet(theirs, key) !== undefined) return
+      older.add(rowId(map, key))
+      if (isSelected(offered.loaded, map, key, cell)) drop(draft, map, key)
+    })
+    champEach(theirs, (cell, key) => {
+      const ours = cellIn(draft, map, key)
+      const isGone = isSelected(loaded, map, key, cell)
+      if (!isNewer && (ours !== undefined || (isGone && !pinned.has(rowId(map, key))))) return
+      // Either version may lack counts of this writer.
+      for (const each of [ours, cell]) if (each !== undefined) endWriterOf(draft, map, each)
+      setFresh(draft, map, key, cell)
+      if (!isNewer) older.add(rowId(map, key))
+      if (!isNewer && isGone) drop(draft, map, key)
+    })
+  }
+  const { outbox } = followerOf(context, of)
+  mergeEntries(draft, outbox, commonDots(outbox.dots, confirmedOf(context, of).seen), id => older.has(id))
+  const added = [...offered.loaded.values()].filter(({ id }) => !loaded.has(id))
+  setCache(context, of, {
+    loaded: added.length === 0 ? loaded : filtersOf([...loaded.values(), ...added]),
+    position: Math.max(position, offered.position),
+  })
+}
+
+/** Lists the entries and whole pages with some dots. */
+function* changesWith(
+  context: RowsContext,
+  type: AnyCrdt,
+  outbox: Outbox,
+  dots: CausalContext,
+): Iterable<Delta<AnyCrdt>> {
+  const has = (delta: Delta<AnyCrdt>): boolean => contextLeq(dotsOf(delta), dots)
+  for (const page of outbox.pages) {
+    if (has(page.delta)) yield page.delta
+    else if (!contextsDisjoint(page.delta.seen, dots))
+      for (const { delta } of entriesOf(type, page, schemasOf(context))) if (has(delta)) yield delta
+  }
+  for (const { delta } of logItems(outbox.recent)) if (has(delta)) yield delta
+}
+
+/** Merges decided entries into the rows that lack them. A row that was not held is kept only as long as something needs it. */
+function mergeEntries(
+  draft: Draft,
+  outbox: Outbox,
+  dots: CausalContext,
+  lacks: (id: string, isHeld: boolean) => boolean,
+): void {
+  if (!hasDots(dots)) return
+  const { context, settings, of } = draft
+  const { type } = settings[of]
+  let seen = subtractContexts(confirmedOf(context, of).seen, dots)
+  for (const delta of changesWith(context, type, outbox, dots)) {
+    // A blank names no keys, but it removes nothing either.
+    const theirs = namedSeen(delta.seen)
+    for (const map of draft.maps)
+      champEach(cellsIn(delta.state, map), (edit, key) => {
+        const [id, cell] = [rowId(map, key), cellIn(draft, map, key)]
+        if (!lacks(id, cell !== undefined)) return
+        setCell(draft, map, key, map.cell.join(cell ?? map.cell.bottom, edit, seen, theirs, null))
+        if (cell === undefined) drop(draft, map, key)
+      })
+    seen = joinContexts(seen, delta.seen)
+  }
+}
+
+/** Returns the rows that pending changes touch. */
+export function pinnedRows({
+  context,
+  settings,
+  of,
+  maps,
+}: Pick<Draft, 'context' | 'settings' | 'of' | 'maps'>): Draft['kept'] {
+  const pinned: Draft['kept'] = new Map()
+  for (const { delta } of pendingOf(context, settings[of]))
+    for (const map of maps) champEach(cellsIn(delta.state, map), (_, key) => pinned.set(rowId(map, key), [map, key]))
+  return pinned
+}
+
+const hasCounts = ({ tag, rebase, children }: AnyCrdt): boolean =>
+  tag.endsWith('Counter') || rebase !== undefined || children.some(([, child]) => hasCounts(child))
+
+/** A counter holds the total of each writer, so a writer that has lost its total must not count on. */
+function endWriterOf({ context, of }: Draft, map: RowMap, cell: unknown): void {
+  if (!hasCounts(map.type)) return
+  const { shown } = followerOf(context, of)
+  const writers = new Set<ReplicaId>()
+  addWriters(writers, map.cell, cell)
+  const { handover } = context
+  if (handover?.found?.writers.some(({ id }) => writers.has(id))) context.handover = { ...handover, found: undefined }
+  if (!writers.has(shown.id)) return
+  if (of === 'causal') context.past = emptyContext()
+  setFollower(context, of, { shown: replicaOf(writerIn(context, of, lifeIn(context.moment)), shown, shown.log) })
+}
+
+function remove(draft: Draft, map: RowMap, key: string): void {
+  const cell = cellIn(draft, map, key)
+  if (cell !== undefined) endWriterOf(draft, map, cell)
+  setCell(draft, map, key, undefined)
+  draft.kept.delete(rowId(map, key))
+}
+
+/** Removes the rows with dots that confirmed state lacks, after that was replaced. Such a version could not be saved. */
+export function removeUnconfirmed(draft: Draft, isSuspect: (id: string) => boolean): void {
+  const { context, of } = draft
+  const { seen } = confirmedOf(context, of)
+  for (const map of draft.maps)
+    champEach(cellsIn(draft.table, map), (cell, key) => {
+      if (isSuspect(rowId(map, key)) && !contextLeq(dotsIn(map.cell, cell).dots, seen)) remove(draft, map, key)
+    })
+}
+
+/**
+ * Merges the entries that this step has decided, removes the rows that nothing needs, and stores the result.
+ *
+ * @param isLive True if the upstream has sent all that confirmed state has for the rows that it sends.
+ */
+export function finish(draft: Draft, isLive: boolean): void {
+  const { context, settings, of, maps, kept, fresh } = draft
+  const { seen } = confirmedOf(context, of)
+  const { outbox } = followerOf(context, of)
+  const earlier = context.outboxBefore?.[of].follower?.outbox ?? outbox
+  const decided = subtractContexts(commonDots(joinContexts(outbox.dots, earlier.dots), seen), context.rows[of].seen)
+  // An entry that is saved already has left the outbox in this step.
+  mergeEntries(draft, contextLeq(decided, outbox.dots) ? outbox : earlier, decided, (id, isHeld) =>
+    kept.has(id) ? true : !fresh.has(id) && !(isLive && isHeld),
+  )
+  const pinned = kept.size > 0 ? pinnedRows(draft) : kept
+  for (const [id, [map, key]] of kept) {
+    const cell = cellIn(draft, map, key)
+    // Only its author gets to keep a deletion, which an undo must find.
+    const isUndoable = context.rows.written.has(id) && contentOf(map.show, key, cell) === undefined
+    if (!maps.includes(map) || !(pinned.has(id) || isUndoable)) remove(draft, map, key)
+  }
+  for (const map of settings.maps)
+    if (map.of === of && !maps.includes(map)) champEach(cellsIn(draft.table, map), (_, key) => remove(draft, map, key))
+  setCache(context, of, { table: draft.table, kept, seen, lacks: context.partial.lacks })
+}

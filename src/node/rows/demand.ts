@@ -1,0 +1,203 @@
+/**
+ * Asks the upstream for the rows that this store, its followers and its neighbors want.
+ *
+ * Tabs hold each other's rows, because only one of them has the storage, and because each may have to settle the other's entries.
+ */
+
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { champEntries, champGet } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import { dotsIn } from '../change-filter'
+import { cancelTimer, setTimer } from '../effects'
+import { sameFields } from '../field-set'
+import { classes, type DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import { baseOf, confirmedOf, contactOf, post, shownOf } from '../outbox/context'
+import { hasDots } from '../outbox/ledger'
+import type { Contact } from '../outbox/state'
+import { lacksOf } from '../replicated/partial-state'
+import { pinnedRows } from './cache'
+import { cellsIn, digestsOf, type RowsSettings } from './fields'
+import { type Filter, filterOf, isCovered } from './filter'
+import type { Interest, RowsBody, RowsMessage, Want } from './messages'
+import { filtersIn } from './sinks'
+import {
+  cachedMaps,
+  type Filters,
+  filtersOf,
+  onlyIn,
+  type RowsContext,
+  type RowsState,
+  rowId,
+  setRows,
+  type WithRows,
+} from './state'
+
+/** How long rows stay after their last subscriber has left, and how many such filters there can be. */
+const idleMs = 30_000
+const idleMax = 100
+
+/** Counts a new subscriber of a filter, or with -1 one less. With 0, the filter only stays for a while. */
+export function subscribe(context: RowsContext, filter: Filter, count: number): void {
+  const own = new Map(context.rows.own)
+  const subscribers = Math.max(0, (own.get(filter.id)?.subscribers ?? 0) + count)
+  own.delete(filter.id)
+  own.set(filter.id, { filter, subscribers })
+  if (subscribers > 0) cancelTimer(context, ['rows', 'idle', filter.id])
+  else setTimer(context, ['rows', 'idle', filter.id], idleMs)
+  const idle = [...own.values()].filter(each => each.subscribers === 0 && each.filter.keys === undefined)
+  for (const each of count === 0 ? [] : idle.slice(0, -idleMax)) own.delete(each.filter.id)
+  setRows(context, { own })
+}
+
+export function endIdle(context: RowsContext, id: string): void {
+  if (context.rows.own.get(id)?.subscribers !== 0) return
+  const own = new Map(context.rows.own)
+  own.delete(id)
+  setRows(context, { own })
+}
+
+const writtenMax = 1000
+
+/** Keeps the rows of a change that can be undone, also when they leave their filters. */
+export function keepWritten(context: RowsContext, settings: RowsSettings, of: DataClass): void {
+  const before = context.outboxBefore?.[of].follower?.shown
+  let { written } = context.rows
+  for (const map of before ? settings.maps.filter(each => each.of === of) : [])
+    eachDifference(cellsIn(before?.state, map), cellsIn(shownOf(context, of).state, map), key => {
+      if (written.has(rowId(map, key))) return
+      written = written.with(rowId(map, key), filterOf(map.name, { keys: [key] }))
+      if (written.size > writtenMax) written = written.without(written.keys().next().value as string)
+    })
+  if (written !== context.rows.written) setRows(context, { written })
+}
+
+function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings): Filter[] {
+  const all = [...Array.from(own.values(), ({ filter }) => filter), ...written.values()]
+  return all.filter(({ field }) => onDemand.includes(field))
+}
+
+function demandOf(context: RowsContext, settings: RowsSettings): Filters {
+  const { theirs, sinks } = context.rows
+  const ofNeighbors = [...theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])
+  const ofSinks = [...sinks.values()].flatMap(sink =>
+    classes.flatMap(of =>
+      sink.streams?.[of] && sink.streams[of].mode !== 'offer' ? filtersIn(sink, sink.streams[of]) : [],
+    ),
+  )
+  const others = [...ofNeighbors, ...ofSinks].filter(({ field }) => settings.onDemand.includes(field))
+  return filtersOf([...ownFilters(context.rows, settings), ...others])
+}
+
+/** It precedes the other messages of the step, which may depend on it. */
+function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
+  const message: RowsMessage = { to: 'rows', body }
+  context.effects.unshift({ kind: 'send', to, message })
+}
+
+const rowsPerBucket = 8
+const bucketBitsMax = 14
+
+function wantOf(context: RowsContext, settings: RowsSettings, round: number, filters: Filters): Want {
+  const held = classes.flatMap(of =>
+    cachedMaps(context, settings, of).map(map => {
+      const cells = cellsIn(context.rows[of].table, map)
+      const bits = Math.min(bucketBitsMax, 32 - Math.clz32(cells.size / rowsPerBucket))
+      return { map: map.name, hashes: digestsOf(map, champEntries(cells), 2 ** bits) }
+    }),
+  )
+  const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {
+    const maps = settings.maps.filter(map => map.of === of)
+    const [pinned, { state }] = [pinnedRows({ context, settings, of, maps }), baseOf(context, of)]
+    return [...pinned.values()].reduce((all, [map, key]) => {
+      const cell = champGet(cellsIn(state, map), key)
+      return cell === undefined ? all : joinContexts(all, dotsIn(map.cell, cell).dots)
+    }, emptyContext())
+  }
+  const dots = { eventual: pinnedDots('eventual'), causal: pinnedDots('causal') }
+  return { kind: 'want', round, onDemand: settings.onDemand, filters: [...filters.values()], held, dots }
+}
+
+/** Sends `want` with each `follow`, and afterwards each change of the filters. */
+export function askUpstream(
+  context: RowsContext,
+  settings: RowsSettings,
+  earlier: NodeState & Partial<WithRows>,
+): void {
+  const { upstream, role } = context.outbox
+  const round = upstream === undefined ? undefined : contactOf(context, upstream).source?.round
+  if (role !== 'follower' || upstream === undefined || round === undefined) return
+  const { own, written, theirs, asked } = context.rows
+  const before = earlier.rows
+  const isSame = own === before?.own && written === before.written && theirs === before.theirs && !context.hasNewDemand
+  if (isSame && asked?.round === round) return
+  const filters = demandOf(context, settings)
+  const isNewRound = round > earlier.outbox.round
+  if (isNewRound) sendFirst(context, upstream, wantOf(context, settings, round, filters))
+  else if (asked?.round === round) {
+    const [added, removed] = [onlyIn(filters, asked.filters), onlyIn(asked.filters, filters)]
+    if (added.length + removed.length > 0) sendFirst(context, upstream, { kind: 'filters', added, removed })
+  }
+  const dots = asked?.round === round ? asked.dots : { eventual: emptyContext(), causal: emptyContext() }
+  setRows(context, { asked: { round, filters, dots } })
+}
+
+/** A neighbor's entries may wait for dots that the upstream has sent only to that neighbor. */
+export function askForDots(context: RowsContext): void {
+  const { upstream, contacts } = context.outbox
+  if (upstream === undefined || context.outbox.decides || !contactOf(context, upstream).source?.isOpen) return
+  for (const of of classes) {
+    const { asked } = context.rows
+    const needed = [...contacts.values()].reduce(
+      (all, { [of]: link }) => joinContexts(all, link.needs ?? all),
+      emptyContext(),
+    )
+    const dots = subtractContexts(needed, confirmedOf(context, of).seen)
+    if (asked === undefined || !hasDots(dots) || contextLeq(dots, asked.dots[of])) continue
+    post(context, upstream, { kind: 'await', of, dots })
+    setRows(context, { asked: { ...asked, dots: { ...asked.dots, [of]: joinContexts(asked.dots[of], dots) } } })
+  }
+}
+
+const classOf = ({ maps }: RowsSettings, { field }: Filter): DataClass | undefined =>
+  maps.find(({ name }) => name === field)?.of
+
+/** Returns true if this store has all rows of a filter, or could never get them. */
+export function hasRows(node: Pick<RowsContext, 'rows' | 'partial'>, settings: RowsSettings, filter: Filter): boolean {
+  const of = classOf(settings, filter)
+  if (of === undefined || cachedMaps(node, settings, of).every(({ name }) => name !== filter.field)) return true
+  return isCovered(filter, node.rows[of].loaded)
+}
+
+/** Tells the neighbors that may read the same what this store wants and has. */
+export function informNeighbors(
+  context: RowsContext,
+  settings: RowsSettings,
+  earlier: NodeState & Partial<WithRows>,
+): void {
+  const { contacts, decides, role } = context.outbox
+  if (decides || role !== 'follower' || settings.onDemand.length === 0) return
+  const isNeighbor = ({ hello }: Contact): boolean =>
+    hello?.role === 'follower' &&
+    !hello.decides &&
+    classes.every(of => sameFields(hello.lacks[of], lacksOf(context, settings[of])))
+  const neighbors = [...contacts].flatMap(([name, contact]) => (isNeighbor(contact) ? name : []))
+  const { rows } = context
+  if (neighbors.length + rows.informed.length === 0) return
+  const before = earlier.rows
+  const isSame =
+    rows.own === before?.own &&
+    rows.written === before.written &&
+    classes.every(of => rows[of].loaded === before[of].loaded)
+  const uninformed = neighbors.filter(name => !isSame || !rows.informed.includes(name))
+  if (uninformed.length === 0 && neighbors.length === rows.informed.length) return
+  const own = ownFilters(rows, settings)
+  const isLoaded = (filter: Filter): boolean => rows[classOf(settings, filter) as DataClass].loaded.has(filter.id)
+  const interest: Interest = {
+    kind: 'interest',
+    loaded: own.filter(isLoaded),
+    loading: own.filter(each => !isLoaded(each)),
+  }
+  for (const name of uninformed) sendFirst(context, name, interest)
+  setRows(context, { informed: neighbors })
+}

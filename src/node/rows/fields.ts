@@ -1,0 +1,133 @@
+/**
+ * The maps of a class that can travel row by row, and the form in which a peer gets their cells.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import type { CausalContext } from '../../core/clock/causal-context'
+import { emptyContext } from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { getOf, mapReplicas, replicaMapOf } from '../../core/clock/replica-map'
+import { hashWriter } from '../../core/codec/hash-writer'
+import { collectIds } from '../../core/codec/id-collector'
+import { type Champ, emptyChamp } from '../../core/collections/champ'
+import { hashKey } from '../../core/collections/key'
+import { latestStamp } from '../../replica/chain'
+import { type Delta, makeDelta } from '../../replica/replica'
+import { withCarried } from '../../types/carried'
+import type { Show } from '../../types/champ-view'
+import type { AnyCrdt } from '../../types/contract'
+import { type DotFun, latestEntry } from '../../types/dot-fun'
+import type { DataClass } from '../node-message'
+import type { ReplicatedSettings } from '../replicated/settings'
+
+export type Cells = Champ<string, unknown>
+
+/** Cells by the position of their map in its class. A map without cells is undefined. */
+export type Table = readonly (Cells | undefined)[]
+
+export interface RowMap {
+  /** Its stored name. */
+  readonly name: string
+  readonly of: DataClass
+  readonly at: number
+  readonly type: AnyCrdt
+  /** The type of its cells. */
+  readonly cell: AnyCrdt
+  /** Shows a cell as the application sees it. */
+  readonly show: Show<unknown, unknown>
+}
+
+export interface RowsSettings extends ReplicatedSettings {
+  readonly maps: readonly RowMap[]
+  /** The stored names of the maps that this store loads on demand. */
+  readonly onDemand: readonly string[]
+  /** Returns the markers of some maps. */
+  readonly markersOf: (maps: readonly string[]) => readonly string[]
+}
+
+export const cellsIn = (table: readonly unknown[], { at }: RowMap): Cells => (table[at] as Cells) ?? emptyChamp()
+
+/** Returns a table with other cells in one map. */
+export function withCells(table: Table, { at }: RowMap, cells: Cells): Table {
+  const kept = cells.size === 0 ? undefined : cells
+  if (table[at] === kept) return table
+  const next = Object.assign([...table], { [at]: kept })
+  return next.some(Boolean) ? next : []
+}
+
+/** Returns the state of a class that has only some cells. */
+export const stateOf = (type: AnyCrdt, table: Table): unknown =>
+  withCarried(
+    type,
+    type.children.map(([, child], at) => table[at] ?? child.bottom),
+    [],
+  )
+
+/** Adds the writers that a state names. */
+export const addWriters = (writers: Set<ReplicaId>, type: AnyCrdt, state: unknown): void =>
+  collectIds(writers, writer => type.write(writer, state))
+
+/** Returns the part of some dots that belongs to some writers. */
+export function dotsBy(dots: CausalContext, writers: Iterable<ReplicaId>): CausalContext {
+  return replicaMapOf(
+    [...writers].flatMap(id => {
+      const runs = getOf(dots, id)
+      return runs === undefined ? [] : [[id, runs] as const]
+    }),
+  )
+}
+
+/** Returns some cells of a version as a version of their own. It has only the writers that they name, and `more`. */
+export function versionOfCells(
+  type: AnyCrdt,
+  version: Delta<AnyCrdt>,
+  table: Table,
+  more: Iterable<ReplicaId> = [],
+): Delta<AnyCrdt> {
+  const [state, writers] = [stateOf(type, table), new Set(more)]
+  addWriters(writers, type, state)
+  const seen = dotsBy(version.seen, writers)
+  const chains = mapReplicas(seen, (runs, id) =>
+    getOf(version.chains, id)?.filter(({ counter }) => runs.some((end, at) => at % 2 === 1 && end === counter)),
+  )
+  return makeDelta<AnyCrdt>(false, seen, emptyContext(), chains, latestStamp(chains), state)
+}
+
+const strippedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity((cell: object): unknown => type.withoutHistory?.(cell) ?? cell),
+)
+
+/**
+ * Returns a cell without deleted text, and for an `lwwMap` without the writes that have lost. Those may be from a time when the row was
+ * another user's.
+ */
+export function withoutPast({ type, cell: cellType }: RowMap, cell: unknown): unknown {
+  if (type.tag !== 'lwwMap') return cellType.withoutHistory ? strippedBy(cellType)(cell as object) : cell
+  const writes = cell as DotFun<unknown>
+  if (writes.length === 1) return cell
+  const value: unknown = cellType.view(cell)
+  return [latestEntry(writes.filter(write => write.value === value))]
+}
+
+const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity((cell: object): number => {
+    const writer = hashWriter(0)
+    type.write(writer, cell)
+    return writer.hash()
+  }),
+)
+
+/** Returns the bucket of a key. `count` is a power of two. */
+export const bucketOf = (key: string, count: number): number => hashKey(key, 0) & (count - 1)
+
+/** Returns one hash for each bucket of some cells. */
+export function digestsOf(map: RowMap, cells: Iterable<readonly [string, unknown]>, count: number): number[] {
+  const digests = new Array<number>(count).fill(0)
+  for (const [key, cell] of cells) {
+    const writer = hashWriter(hashesBy(map.cell)(cell as object))
+    writer.value(key)
+    const at = bucketOf(key, count)
+    digests[at] = ((digests[at] as number) + writer.hash()) % 2 ** 42
+  }
+  return digests
+}

@@ -1,0 +1,25 @@
+/**
+ * What the outbox protocol and actions ask of the part for rows, which most nodes never load.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { DataClass } from '../node-message'
+import type { Follow } from '../outbox/messages'
+import type { StepContext } from '../part'
+
+export interface RowsHooks {
+  /** Starts to send rows to a peer whose `follow` was accepted. */
+  serve(context: StepContext, peer: string, follow: Follow): void
+  /** Lets a follower learn some dots, even if it may read none of their rows. */
+  mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
+  /** Brings the rows up to date, after a reset has replaced the version `old`. */
+  afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
+  /** Returns true if this store has the rows that a neighbor's entries may build on. */
+  hasRowsOf(context: StepContext, neighbor: string): boolean
+}
+
+/** Returns undefined if the node has no part for rows. */
+export const rowsHooks = ({ parts }: StepContext): RowsHooks | undefined =>
+  parts.find(({ name }) => name === 'rows') as RowsHooks | undefined

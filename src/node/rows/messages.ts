@@ -1,0 +1,135 @@
+/**
+ * The messages about rows, and their bytes. They need an ordered, lossless connection.
+ */
+
+import type { CausalContext } from '../../core/clock/causal-context'
+import { classes, type DataClass } from '../node-message'
+import type { MessageCodec } from '../part'
+import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'
+import { dots } from '../wire/sync-codec'
+import { type Filter, parseFilter } from './filter'
+
+/** Precedes each `follow` of the upstream. It says which rows the follower wants, and which it has. */
+export interface Want {
+  readonly kind: 'want'
+  /** That of the `follow`. */
+  readonly round: number
+  readonly onDemand: readonly string[]
+  readonly filters: readonly Filter[]
+  readonly held: readonly Digests[]
+  /** The dots in the rows that its pending changes build on. */
+  readonly dots: Readonly<Record<DataClass, CausalContext>>
+}
+
+/** One hash for each bucket of the rows in a map. */
+export interface Digests {
+  readonly map: string
+  readonly hashes: readonly number[]
+}
+
+/** Changes the filters of the last `want`. */
+export interface FilterChange {
+  readonly kind: 'filters'
+  readonly added: readonly Filter[]
+  readonly removed: readonly Filter[]
+}
+
+/** Tells a neighbor the filters of this store, so that it holds those rows too. */
+export interface Interest {
+  readonly kind: 'interest'
+  readonly loaded: readonly Filter[]
+  readonly loading: readonly Filter[]
+}
+
+/** A part of a patch, which brings the rows of one class up to a version of its sender. */
+export interface PatchPart {
+  readonly kind: 'patch'
+  readonly of: DataClass
+  /** That of the receiver's `follow`. */
+  readonly round: number
+  /** An encoded version with whole rows. The receiver adopts its dots. */
+  readonly rows: Uint8Array
+  /** Only the last part has it. */
+  readonly end: PatchEnd | undefined
+}
+
+/** How a patch relates to the rows of its receiver. */
+export const patchModes = ['next', 'first', 'offer'] as const
+
+export interface PatchEnd extends Omit<FilterChange, 'kind'> {
+  /** `first` starts a stream, and replaces all filters. An `offer` has all rows of a neighbor that has no server either. */
+  readonly mode: (typeof patchModes)[number]
+  /** The number of dots that the server had. */
+  readonly position: number
+  /** The dots that anti-entropy must have brought first, besides those of earlier patches. */
+  readonly needs: CausalContext
+  /** An encoded delta for rows that the receiver has. */
+  readonly edits: Uint8Array | undefined
+  readonly dropped: readonly { readonly map: string; readonly keys: readonly string[] }[]
+  /** The buckets that have no rows but those of this patch. */
+  readonly cleared: readonly { readonly map: string; readonly count: number; readonly buckets: readonly number[] }[]
+}
+
+export type RowsBody = Want | FilterChange | Interest | PatchPart
+
+export interface RowsMessage {
+  readonly to: 'rows'
+  readonly body: RowsBody
+}
+
+/** Keys have no limit on their length. */
+const text: Format<string> = {
+  write: (to, value) => to.head.value(value),
+  read({ head }) {
+    const value = head.value()
+    return typeof value === 'string' ? value : head.refuse('a text', value)
+  },
+}
+
+export const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>({
+  write: (to, { id }) => to.head.value(id),
+  read: from => parseFilter(text.read(from)),
+})
+
+const formats: { readonly [Body in RowsBody as Body['kind']]: Format<Omit<Body, 'kind'>> } = {
+  want: recordOf({
+    round: number,
+    onDemand: listOf(text),
+    filters,
+    held: listOf(recordOf<Digests>({ map: text, hashes: listOf(number) })),
+    dots: recordOf({ eventual: dots, causal: dots }),
+  }),
+  filters: recordOf({ added: filters, removed: filters }),
+  interest: recordOf({ loaded: filters, loading: filters }),
+  patch: recordOf({
+    of: oneOf(classes),
+    round: number,
+    rows: bytes,
+    end: optional(
+      recordOf<PatchEnd>({
+        mode: oneOf(patchModes),
+        position: number,
+        needs: dots,
+        edits: optional(bytes),
+        dropped: listOf(recordOf({ map: text, keys: listOf(text) })),
+        cleared: listOf(recordOf({ map: text, count: number, buckets: listOf(number) })),
+        added: filters,
+        removed: filters,
+      }),
+    ),
+  }),
+}
+
+const kinds = /* @__PURE__ */ Object.keys(formats) as RowsBody['kind'][]
+
+export const rowsCodec: MessageCodec<RowsMessage> = {
+  write(to, { body }) {
+    to.head.uint(kinds.indexOf(body.kind))
+    ;(formats[body.kind] as Format<object>).write(to, body)
+  },
+  read(from) {
+    const at = from.head.uint()
+    const kind = kinds[at] ?? from.head.refuse('a kind of message', at, 'upgrade')
+    return { to: 'rows', body: { ...formats[kind].read(from), kind } as RowsBody }
+  },
+}

@@ -1,0 +1,135 @@
+/**
+ * The part that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such a map.
+ */
+
+import { ok } from '../../core/base/outcome'
+import { reply } from '../effects'
+import type { ReplicatedRequest, RequestEvent } from '../node-event'
+import { classes } from '../node-message'
+import type { Part } from '../part'
+import { askForDots, askUpstream, endIdle, hasRows, informNeighbors, keepWritten, subscribe } from './demand'
+import type { RowsSettings } from './fields'
+import type { Filter } from './filter'
+import type { RowsHooks } from './hooks'
+import { type RowsMessage, rowsCodec } from './messages'
+import { afterReset, receivePart, updateRows } from './receive'
+import { changedRecords, loadRows, saveRows } from './records'
+import { sendPatches } from './send'
+import { mention, receiveFilters, receiveWant, serve } from './sinks'
+import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
+
+/** A filter gains a subscriber, or loses one. */
+export interface RowsRequest {
+  readonly kind: 'rows'
+  readonly filter: Filter
+  readonly count: 1 | -1
+}
+
+/** The node that this one replaces passes on its rows and filters. */
+interface HandOver {
+  readonly kind: 'previous rows'
+  readonly to: 'rows'
+  readonly rows: RowsState
+  readonly lacks: readonly string[]
+}
+
+type Request = RowsRequest | HandOver | Extract<ReplicatedRequest, { kind: 'change' }>
+
+export function rowsPart(settings: RowsSettings): Part {
+  const part: Part<WithRows, RowsMessage, Request> & RowsHooks = {
+    name: 'rows',
+    requests: ['rows', 'previous rows', 'change'],
+    initial: { rows: emptyRows() },
+    codec: rowsCodec,
+    classesLoaded(context, event) {
+      for (const of of classes) loadRows(context, settings, of, event)
+    },
+    start(context) {
+      // The application may need a moment to subscribe again.
+      for (const of of classes)
+        for (const filter of context.rows[of].loaded.values())
+          if (settings.onDemand.includes(filter.field)) subscribe(context, filter, 0)
+      if (context.damaged.some(key => key.startsWith('rows/')) && context.handover)
+        context.handover = { ...context.handover, found: undefined }
+    },
+    request: (context, event) => request(context, settings, event),
+    message(context, from, { body }) {
+      if (!context.outbox.contacts.has(from)) return
+      if (body.kind === 'patch') receivePart(context, settings, from, body)
+      else if (body.kind === 'want') receiveWant(context, settings, from, body)
+      else if (body.kind === 'filters') receiveFilters(context, from, body)
+      else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
+    },
+    timer(context, [, name, id]) {
+      if (name === 'idle') endIdle(context, id as string)
+    },
+    connected: (context, { peer }) => forget(context, peer),
+    disconnected: forget,
+    beforeEvent(context: RowsContext, before) {
+      context.outboxBefore = before.outbox
+    },
+    followUp(context: RowsContext) {
+      // The replicated part takes them from this list right afterwards.
+      for (const gain of context.gained) {
+        const isOfRows = cachedMaps(context, settings, gain.of).length === 0
+        if (isOfRows) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)
+      }
+      return updateRows(context, settings, 'eventual') || updateRows(context, settings, 'causal')
+    },
+    afterEvent(context, before) {
+      sendPatches(context, settings, before)
+      if (context.outbox.role !== 'follower') return
+      askUpstream(context, settings, before)
+      if (context.outbox.isServing) askForDots(context)
+      informNeighbors(context, settings, before)
+      for (const of of classes) saveRows(context, settings, of)
+    },
+    handOver: ({ rows, partial }) => [{ kind: 'previous rows', to: 'rows', rows, lacks: partial.lacks }],
+    backup: state =>
+      classes.flatMap(of => {
+        const [records] = changedRecords(state, settings, of, emptyRows()[of].disk)
+        return records.flatMap(({ key, value }) => (value && state.rows[of].position > 0 ? { key, value } : []))
+      }),
+    serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
+    mention: (context, peer, of, dots) => mention(context as RowsContext, peer, of, dots),
+    afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
+    hasRowsOf(context, neighbor) {
+      const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
+      return loaded.every(filter => hasRows(context as RowsContext, settings, filter))
+    },
+  }
+  return part as unknown as Part
+}
+
+function request(
+  context: RowsContext,
+  settings: RowsSettings,
+  { request: asked, operation }: RequestEvent<Request>,
+): void {
+  if (asked.kind === 'change') {
+    if (asked.undoes !== undefined) keepWritten(context, settings, asked.of)
+    return
+  }
+  if (asked.kind === 'rows') subscribe(context, asked.filter, asked.count)
+  else {
+    const { own, written } = asked.rows
+    for (const { filter, subscribers } of own.values()) subscribe(context, filter, subscribers)
+    setRows(context, { written })
+    // The rows of another user, or of another read list, do not count.
+    if (asked.lacks.join() === context.partial.lacks.join())
+      for (const of of classes) updateRows(context, settings, of, asked.rows[of])
+  }
+  reply(context, operation, ok({ kind: 'changed', operation: undefined }))
+}
+
+function forget(context: RowsContext, peer: string): void {
+  const { sinks, theirs, informed, due } = context.rows
+  const isOther = (name: string): boolean => name !== peer
+  context.hasNewDemand ||= sinks.has(peer)
+  setRows(context, {
+    sinks: sinks.without(peer),
+    theirs: theirs.has(peer) ? new Map([...theirs].filter(([name]) => isOther(name))) : theirs,
+    informed: informed.filter(isOther),
+    due: due.filter(isOther),
+  })
+}

@@ -1,0 +1,220 @@
+/**
+ * Makes the patch that brings a follower's rows of one class up to date.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import {
+  contextLeq,
+  contextsDisjoint,
+  countDots,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../core/clock/causal-context'
+import type { ReplicaId } from '../../core/clock/replica-id'
+import { champOf } from '../../core/collections/champ'
+import { encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { historyOf } from '../field-set'
+import type { NodeEffect } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import { baseOf, contactOf } from '../outbox/context'
+import { isFollowing } from '../outbox/roles'
+import { syncWith } from '../replicated/partial-state'
+import { bytesOf } from '../sync/item-size'
+import {
+  addWriters,
+  cellsIn,
+  dotsBy,
+  type RowMap,
+  type RowsSettings,
+  stateOf,
+  type Table,
+  versionOfCells,
+  withCells,
+} from './fields'
+import { type Filter, isCovered } from './filter'
+import type { PatchEnd } from './messages'
+import { differenceOf, type Entry, firstNews, type News, nextNews, offeredNews, type Reader } from './news'
+import { filtersIn } from './sinks'
+import {
+  cachedMaps,
+  type Filters,
+  filtersOf,
+  noFilters,
+  onlyIn,
+  type RowsContext,
+  type Sink,
+  type Stream,
+  type Unsent,
+} from './state'
+
+/** One class at the end of a step, with the work that its followers share. */
+export interface Step {
+  readonly of: DataClass
+  readonly type: AnyCrdt
+  readonly before: Delta<AnyCrdt>
+  readonly now: Delta<AnyCrdt>
+  readonly hasChanged: boolean
+  readonly gain: Delta<AnyCrdt> | undefined
+  /** The maps of which this store holds only some rows itself. */
+  readonly cached: readonly RowMap[]
+  readonly differenceTo: (base: Delta<AnyCrdt>) => (map: RowMap) => ReturnType<typeof differenceOf>
+  /** Followers that get the same rows share their bytes. */
+  readonly made: Map<string, Made>
+}
+
+type Made = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Array | undefined }
+
+export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
+  const { type } = settings[of]
+  const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
+  const hasChanged = settings.maps.some(map => map.of === of && before.state[map.at] !== now.state[map.at])
+  const gain = hasChanged ? gainOf(context, type, of, before, now) : undefined
+  const differenceTo = memoByIdentity((base: Delta<AnyCrdt>) =>
+    memoByIdentity((map: RowMap) => differenceOf(map, base, now, base === before ? gain : undefined)),
+  )
+  return {
+    of,
+    type,
+    before,
+    now,
+    hasChanged,
+    gain,
+    cached: cachedMaps(context, settings, of),
+    differenceTo,
+    made: new Map(),
+  }
+}
+
+/** Returns the delta of a step, if a follower can apply it to single rows. A removal that waits needs the whole version. */
+function gainOf(
+  { rowGains }: RowsContext,
+  type: AnyCrdt,
+  of: DataClass,
+  before: Delta<AnyCrdt>,
+  now: Delta<AnyCrdt>,
+): Delta<AnyCrdt> | undefined {
+  const gains = [...(rowGains?.values() ?? [])].flatMap(gain => (gain.of === of ? [gain.delta] : []))
+  if (gains.length === 0 || !gains.every(delta => delta?.names)) return undefined
+  const gain = (gains as Delta<AnyCrdt>[]).reduce((all, delta) => merge(type, all, delta))
+  const isNext = contextsDisjoint(gain.seen, before.seen) && contextsDisjoint(gain.seen, before.ahead)
+  return isNext && contextLeq(gain.ahead, now.seen) ? gain : undefined
+}
+
+/** One follower in a step. */
+export interface Sending {
+  readonly context: RowsContext
+  readonly peer: string
+  readonly effects: NodeEffect[]
+  /** True if more than the rows may have changed for this peer. */
+  readonly isNamed: boolean
+}
+
+/** Returns the filters that a follower can get now. A store that holds only some rows must load them first. */
+function servable({ context }: Sending, { of, cached }: Step, sink: Sink, stream: Stream): Filters | 'later' {
+  const { loaded } = context.rows[of]
+  if (stream.mode === 'offer') return loaded
+  const wanted = filtersIn(sink, stream)
+  const isHere = (filter: Filter): boolean =>
+    cached.every(map => map.name !== filter.field) || isCovered(filter, loaded)
+  const filters = wanted.filter(isHere)
+  // The follower would drop the rows of the others, and get them again in a moment.
+  if (stream.mode === 'first' && filters.length < wanted.length && isFollowing(context)) return 'later'
+  const { served } = stream
+  return filters.length === served.size && filters.every(({ id }) => served.has(id)) ? served : filtersOf(filters)
+}
+
+/** Returns the next patch of a stream, `later` if that must wait, or undefined if there is nothing to send. */
+export function patchFor(
+  sending: Sending,
+  step: Step,
+  sink: Sink,
+  stream: Stream,
+): { readonly parts: readonly Unsent[]; readonly stream: Stream } | 'later' | undefined {
+  const { context, peer } = sending
+  const { of, now, cached } = step
+  const { round, maps, mode, served, owed } = stream
+  const filters = sending.isNamed ? servable(sending, step, sink, stream) : served
+  if (filters === 'later') return filters
+  if (mode === 'offer' && !stream.isDue && !step.hasChanged && filters === served) return undefined
+  const { readers, hidden = [] } = contactOf(context, peer).event
+  const writers = new Set(owed.ids)
+  const news = maps.flatMap(map => {
+    const canRead = readers?.get(map.name)
+    const reader: Reader = { map, canRead, isStripped: canRead !== undefined || hidden.includes(historyOf(of)) }
+    const cells = cellsIn(now.state, map)
+    if (mode === 'next')
+      return nextNews(reader, [served, filters], step.differenceTo(stream.base ?? step.before)(map), writers) ?? []
+    if (mode === 'offer' && canRead === undefined) return offeredNews(map, cells)
+    return firstNews(
+      reader,
+      filters,
+      cells,
+      mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined,
+    )
+  })
+  if (mode === 'next' && news.length + writers.size === 0 && filters === served)
+    return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
+  // The follower's next stamps must be later than those of the deletions that it has missed.
+  if (mode === 'first') addLatestWriter(writers, now)
+  const { parts, edits } = contentFor(step, news, writers)
+  const { seen: needed } = syncWith(context, of, peer).replica
+  const end: PatchEnd = {
+    mode,
+    position: cached.length > 0 ? context.rows[of].position : countDots(now.seen),
+    needs: subtractContexts(needed, stream.needed),
+    edits,
+    dropped: news.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
+    cleared: news.flatMap(({ cleared }) => cleared ?? []),
+    added: onlyIn(filters, mode === 'next' ? served : noFilters),
+    removed: mode === 'next' ? onlyIn(served, filters) : [],
+  }
+  const told = joinContexts(stream.told, dotsBy(now.seen, owed.ids))
+  return {
+    parts: parts.map((rows, at) => ({ of, round, rows, end: at === parts.length - 1 ? end : undefined })),
+    stream: { round, maps, mode: mode === 'offer' ? mode : 'next', served: filters, base: undefined, isDue: false, needed, owed: emptyContext(), told }, // biome-ignore format: one line
+  }
+}
+
+function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {
+  const id = chains.ids.find((_, at) => chains.values[at]?.at(-1)?.stamp === stamp)
+  if (id !== undefined) writers.add(id)
+}
+
+const sharedRowsMax = 64
+const partBytes = 64 * 1024
+
+function contentFor(step: Step, news: readonly News[], writers: Set<ReplicaId>): Made {
+  if (news.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax)) return made(step, news, writers)
+  const keysOf = (entries: readonly Entry[]): string[] => entries.map(([key]) => key)
+  const rows = news.map(({ map, isStripped, whole, edits }) => [map.at, isStripped, keysOf(whole), keysOf(edits)])
+  const name = JSON.stringify([rows, ...writers])
+  const content = step.made.get(name) ?? made(step, news, writers)
+  step.made.set(name, content)
+  return content
+}
+
+/** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
+function made({ type, now, gain }: Step, news: readonly News[], writers: Set<ReplicaId>): Made {
+  const parts: Delta<AnyCrdt>[] = []
+  let [table, edited, bytes]: [Table, Table, number] = [[], [], 0]
+  for (const { map, whole, edits } of news) {
+    let from = 0
+    whole.forEach(([key, cell], at) => {
+      bytes += key.length + bytesOf(map.cell, cell)
+      if (bytes < partBytes) return
+      parts.push(versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, at + 1)))))
+      ;[table, from, bytes] = [[], at + 1, 0]
+    })
+    table = withCells(table, map, champOf(whole.slice(from)))
+    edited = withCells(edited, map, champOf(edits))
+  }
+  const delta = gain && edited.length > 0 ? { ...gain, state: stateOf(type, edited) } : undefined
+  if (delta !== undefined) addWriters(writers, type, delta.state)
+  parts.push(versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]))
+  return { parts, edits: delta && encode(type, delta) }
+}

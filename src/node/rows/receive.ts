@@ -1,0 +1,164 @@
+/**
+ * Collects the patches that a follower receives, and applies each as soon as anti-entropy has brought the rest of its changes.
+ */
+
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { getOf, mapReplicas } from '../../core/clock/replica-map'
+import { DecodeError } from '../../core/codec/decode-error'
+import { champEntries, champOf } from '../../core/collections/champ'
+import { type Chains, joinChains, latestStamp, marksWithin } from '../../replica/chain'
+import { decode, encodeQuickly } from '../../replica/encode'
+import { type Delta, makeDelta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { partFor } from '../effects'
+import { fieldSet } from '../field-set'
+import type { ClassMessage, DataClass } from '../node-message'
+import { confirmedOf } from '../outbox/context'
+import { hasDots } from '../outbox/ledger'
+import { rebuildShown } from '../outbox/pending'
+import { setReplica } from '../outbox/shown'
+import { write } from '../replicated/class-data'
+import { rewritten } from '../replicated/disk'
+import { withoutFields } from '../replicated/without-fields'
+import { schemasOf } from '../schema/state'
+import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
+import { cellsIn, type RowsSettings, type Table, withCells } from './fields'
+import type { PatchPart } from './messages'
+import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
+
+const isCurrent = ({ outbox }: RowsContext, { from, round }: Pick<Patch, 'from' | 'round'>): boolean => {
+  const source = outbox.contacts.get(from)?.source
+  return source?.round === round && source.isOpen
+}
+
+export function receivePart(context: RowsContext, settings: RowsSettings, from: string, part: PatchPart): void {
+  const { of, round, rows, end } = part
+  if (!isCurrent(context, { from, round })) return
+  const { type } = settings[of]
+  const limits = { ...settings.decodeLimits, sizeMax: Number.POSITIVE_INFINITY, schemas: schemasOf(context, from) }
+  try {
+    const [version, edits] = [decode(type, rows, limits), end?.edits && decode(type, end.edits, limits)]
+    const { patches } = context.rows
+    const begun = patches.findLast(each => each.from === from && each.of === of && each.round === round && !each.end)
+    const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end }
+    setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+  }
+}
+
+/** Returns the first patch of a class that can be applied now. */
+function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
+  const { patches } = context.rows
+  const { replica, peers } = context[of].sync
+  return patches.find(patch => {
+    const isFirst = patches.find(({ from, of: other }) => from === patch.from && other === of) === patch
+    return isFirst && patch.end && peers.get(patch.from)?.out && contextLeq(patch.end.needs, replica.seen)
+  })
+}
+
+/** Adds the dots of a patch to confirmed state, as a change without content that its sender's sync machine could have sent. */
+function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, parts }: Patch): void {
+  const { type } = settings[of]
+  const { replica, peers, session: to } = context[of].sync
+  const all = parts.reduce((dots, { seen }) => joinContexts(dots, seen), emptyContext())
+  const news = subtractContexts(all, replica.seen)
+  if (!hasDots(news)) return
+  const ends = parts.map(({ chains }) => chains).reduce((a, b): Chains => joinChains(a, b, all))
+  const marks = marksWithin(replica.chains, ends, news)
+  // Without a mark at its end, a run cannot be encoded.
+  const seen = mapReplicas(news, (runs, id) => {
+    const isMarked = (at: number): boolean => getOf(marks, id)?.some(({ counter }) => counter === runs[at | 1]) === true
+    return runs.some((_, at) => isMarked(at)) ? runs.filter((_, at) => isMarked(at)) : undefined
+  })
+  const chains = marksWithin(marks, marks, seen)
+  const bytes = encodeQuickly(
+    type,
+    makeDelta<AnyCrdt>(true, seen, emptyContext(), chains, latestStamp(chains), type.bottom),
+  )
+  const session = peers.get(from)?.out?.life as number
+  const sync = { kind: 'changes', session, to, from: 0, upTo: 0, bytes, isPatient: true } as const
+  partFor(context, of)?.message?.(context, from, { to: of, sync } satisfies ClassMessage)
+}
+
+function offeredIn({ maps }: Draft, { parts, end }: Patch): Offered {
+  const table = maps.reduce<Table>(
+    (all, map) => withCells(all, map, champOf(parts.flatMap(({ state }) => [...champEntries(cellsIn(state, map))]))),
+    [],
+  )
+  const added = end?.added.filter(({ field }) => maps.some(({ name }) => name === field))
+  return { table, loaded: filtersOf(added ?? []), position: end?.position ?? 0 }
+}
+
+/** Returns the rows that a version has in the maps of a draft. */
+const rowsIn = ({ maps }: Draft, { state }: Delta<AnyCrdt>): Table =>
+  maps.reduce<Table>((all, map) => withCells(all, map, cellsIn(state, map)), [])
+
+/** An import puts its rows into confirmed state, which anti-entropy would then take for deleted. They move out of it. */
+function moveImported(draft: Draft): void {
+  const { context, settings, of, maps } = draft
+  const { replica } = context[of].sync
+  const table = rowsIn(draft, replica)
+  if (table.length === 0) return
+  const rest = withoutFields(settings[of].type, replica, fieldSet(maps.map(({ name }) => name)))
+  setReplica(context, settings[of], rest)
+  context[of] = { ...context[of], disk: rewritten(context[of].disk, rest) }
+  write(context, settings[of])
+  combine(draft, { table, loaded: noFilters, position: 0 })
+}
+
+/** Applies the patches that are ready. */
+function applyReady(draft: Draft): void {
+  const { context, settings, of } = draft
+  for (let patch = nextPatch(context, of); patch?.end; patch = nextPatch(context, of)) {
+    const { end, edits } = patch
+    adoptDots(context, settings, patch)
+    setRows(context, { patches: context.rows.patches.filter(each => each !== patch && isCurrent(context, each)) })
+    // The dots may have shown that the two disagree.
+    if (!isCurrent(context, patch)) return
+    if (end.mode === 'offer') combine(draft, offeredIn(draft, patch))
+    else applyPatch(draft, patch, end)
+    // Followers of this store get the edits too, unless a row has changed in another way as well.
+    const isOnlyEdits = patch.parts.every(({ state }) => state === settings[of].type.bottom) && end.mode === 'next'
+    context.rowGains = new Map(context.rowGains).set(patch, { of, delta: isOnlyEdits ? edits : undefined })
+  }
+}
+
+function isLive(context: RowsContext, of: DataClass): boolean {
+  const { upstream: from } = context.outbox
+  const { patches, [of]: cache } = context.rows
+  const isOpen = from !== undefined && cache.round !== undefined && isCurrent(context, { from, round: cache.round })
+  return isOpen && !patches.some(patch => patch.of === of)
+}
+
+/** Makes the rows of a class fit confirmed state and the outbox. Returns false if they do already. */
+export function updateRows(context: RowsContext, settings: RowsSettings, of: DataClass, offered?: Offered): boolean {
+  const { follower } = context.outbox[of]
+  if (follower === undefined || follower.reset !== undefined) return false
+  const { patches, [of]: cache } = context.rows
+  if (!patches.every(patch => isCurrent(context, patch)))
+    setRows(context, { patches: patches.filter(patch => isCurrent(context, patch)) })
+  const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks
+  if (isSame && offered === undefined && nextPatch(context, of) === undefined) return false
+  const draft = draftOf(context, settings, of)
+  moveImported(draft)
+  if (offered !== undefined) {
+    combine(draft, offered)
+    removeUnconfirmed(draft, () => true)
+  }
+  applyReady(draft)
+  finish(draft, isLive(context, of))
+  if (draft.table !== cache.table || cache.lacks === undefined) rebuildShown(context, settings[of])
+  return true
+}
+
+/** A map that this store had in full is a cache like any other, from which the first patch drops what it lacks. */
+export function afterReset(context: RowsContext, settings: RowsSettings, of: DataClass, old: Delta<AnyCrdt>): void {
+  const draft = draftOf(context, settings, of)
+  for (const map of draft.maps) draft.table = withCells(draft.table, map, cellsIn(old.state, map))
+  applyReady(draft)
+  const live = isLive(context, of)
+  removeUnconfirmed(draft, id => !live || draft.kept.has(id))
+  finish(draft, live)
+}

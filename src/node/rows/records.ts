@@ -1,0 +1,136 @@
+/**
+ * Saves the rows that a follower holds. A record is replaced as a whole, so a row that is dropped also leaves the disk.
+ *
+ * | record | holds |
+ * |---|---|
+ * | `rows/<class>/<digits>` | an encoded version with the rows whose hashes start with these digits |
+ * | `rows/<class>/filters` | the loaded filters |
+ * | `rows/<class>/position` | the position of the last patch |
+ */
+
+import { DecodeError } from '../../core/codec/decode-error'
+import { champEach, champEntries, champOf } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import { champUnder } from '../../core/collections/champ-part'
+import { hashKey } from '../../core/collections/key'
+import { decode, encodeQuickly } from '../../replica/encode'
+import { carriedIn } from '../../types/carried'
+import { persist } from '../effects'
+import type { NodeStart } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
+import { confirmedOf } from '../outbox/context'
+import { noLimits } from '../replicated/load'
+import { schemasOf } from '../schema/state'
+import { checked, opened } from '../wire/blobs'
+import { number } from '../wire/formats'
+import { type Cells, cellsIn, type RowsSettings, type Table, versionOfCells, withCells } from './fields'
+import { filters } from './messages'
+import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
+
+/** `row1` */
+const mark = 0x726f7731
+
+const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`
+
+/** Digits are those of the trie, five bits each, so that the rows of a record are one of its nodes. */
+function digitsOf(key: string, count: number): string {
+  const hash = hashKey(key, 0)
+  return Array.from({ length: count }, (_, level) => ((hash >>> (5 * level)) & 31).toString(32)).join('')
+}
+
+/** A record holds at most about 16 rows. */
+const digitsFor = (rows: number): number => (rows <= 512 ? 1 : rows <= 16_384 ? 2 : 3)
+
+type Written = { readonly key: string; readonly value: Uint8Array | undefined }
+
+/** Returns the records that differ from those of `disk`, and the disk with them. */
+export function changedRecords(
+  node: Pick<NodeState, 'outbox' | DataClass> & WithRows,
+  settings: RowsSettings,
+  of: DataClass,
+  disk: CacheDisk,
+): readonly [readonly Written[], CacheDisk] {
+  const { table, loaded, position } = node.rows[of]
+  const { type } = settings[of]
+  const maps = settings.maps.filter(map => map.of === of)
+  const digits = Math.max(disk.digits, digitsFor(table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)))
+  const saved = digits === disk.digits ? disk.saved : undefined
+  const names = new Set<string>()
+  for (const map of maps)
+    eachDifference(cellsIn(saved?.table ?? [], map), cellsIn(table, map), key => names.add(digitsOf(key, digits)))
+  const records = new Map<string, Uint8Array | undefined>(saved ? [] : Array.from(disk.keys, key => [key, undefined]))
+  for (const name of names) {
+    const prefix = Array.from(name, digit => Number.parseInt(digit, 32))
+    // A node below the root is no map of its own.
+    const under = (cells: Cells): Cells => champOf(champEntries(champUnder(cells, prefix) as Cells))
+    const part = maps.reduce<Table>((all, map) => withCells(all, map, under(cellsIn(table, map))), [])
+    const version = part.length > 0 ? versionOfCells(type, confirmedOf(node, of), part) : undefined
+    records.set(keyOf(of, name), version && encodeQuickly(type, version))
+  }
+  const keys = new Set(records.size > 0 ? disk.keys : [])
+  for (const [key, value] of records) value === undefined ? keys.delete(key) : keys.add(key)
+  const next = { saved: { table, loaded, position }, keys: records.size > 0 ? keys : disk.keys, digits }
+  if (loaded !== saved?.loaded)
+    records.set(
+      keyOf(of, 'filters'),
+      checked(mark, to => filters.write(to, [...loaded.values()])),
+    )
+  if (position !== saved?.position)
+    records.set(
+      keyOf(of, 'position'),
+      checked(mark, to => number.write(to, position)),
+    )
+  return [Array.from(records, ([key, value]) => ({ key, value })), next]
+}
+
+/** The rows on disk belong to the confirmed state on disk. So they wait while that has gathered changes, and are written with them. */
+export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
+  const { table, loaded, position, disk } = context.rows[of]
+  const isSaved = table === disk.saved?.table && loaded === disk.saved.loaded && position === disk.saved.position
+  if (isSaved || settings[of].isVolatile || context[of].disk.gathered !== undefined) return
+  const [records, next] = changedRecords(context, settings, of, disk)
+  for (const { key, value } of records) persist(context, key, value)
+  setCache(context, of, { disk: next })
+}
+
+/** Rows are a cache. After a damaged record, the others stay, but no filter is complete until the upstream has compared them. */
+export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
+  const { type } = settings[of]
+  const maps = settings.maps.filter(map => map.of === of)
+  const names = [...start.records.keys(), ...start.damaged].flatMap(key =>
+    key.startsWith(keyOf(of, '')) ? key.slice(keyOf(of, '').length) : [],
+  )
+  const entries = maps.map((): [string, unknown][] => [])
+  const [keys, damaged] = [new Set<string>(), [] as string[]]
+  let [loaded, position, digits, isExact] = [noFilters, 0, 1, true]
+  for (const name of names) {
+    const key = keyOf(of, name)
+    const bytes = start.records.get(key) ?? new Uint8Array()
+    try {
+      if (name === 'filters') loaded = filtersOf(opened(bytes, mark, filters.read, noLimits))
+      else if (name === 'position') position = opened(bytes, mark, number.read)
+      else {
+        keys.add(key)
+        digits = Math.max(digits, name.length)
+        const { state } = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
+        maps.forEach((map, at) => champEach(cellsIn(state, map), (cell, key) => entries[at]?.push([key, cell])))
+        isExact &&= carriedIn(type, state).length === 0
+      }
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      damaged.push(key)
+    }
+  }
+  const table = maps.reduce<Table>(
+    (all, map, at) => withCells(all, map, champOf(entries[at] ?? [])),
+    context.rows[of].table,
+  )
+  const known = [...loaded.values()].filter(
+    ({ field }) => damaged.length === 0 && maps.some(({ name }) => name === field),
+  )
+  if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
+  if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
+  const disk = { saved: isExact ? { table, loaded, position } : undefined, keys, digits: Math.min(3, digits) }
+  setCache(context, of, { table, loaded, position, disk, seen: context[of].sync.replica.seen })
+}

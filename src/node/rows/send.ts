@@ -1,0 +1,124 @@
+/**
+ * Sends each follower its rows. A patch leaves before the anti-entropy message with the other fields of its changes, and waits for that
+ * at the follower. So both take effect in one step.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { setTimer } from '../effects'
+import type { NodeEffect } from '../node-event'
+import { classes } from '../node-message'
+import type { NodeState } from '../node-state'
+import { contactOf } from '../outbox/context'
+import type { RowsSettings } from './fields'
+import type { RowsMessage } from './messages'
+import { patchFor, type Sending, type Step, stepOf } from './patch'
+import { mention, setSink } from './sinks'
+import { type RowsContext, type Sink, setRows, type Unsent } from './state'
+
+/** Sends the patches of a step, and puts them before its anti-entropy messages. */
+export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
+  if (context.rows.sinks.size === 0) return
+  const steps = classes.map(of => stepOf(context, settings, earlier, of))
+  const isDeciding = classes.some(of => context[of].sync.replica !== earlier[of].sync.replica)
+  for (const peer of context.outbox.awaiting) {
+    const [contact, old] = [context.outbox.contacts.get(peer), earlier.outbox.contacts.get(peer)]
+    if (contact !== undefined && (contact !== old || isDeciding))
+      for (const of of classes) mention(context, peer, of, contact[of].awaits)
+  }
+  const { sinks, due: named } = context.rows
+  const hasLoaded = classes.some(
+    of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
+  )
+  const isForAll = steps.some(({ hasChanged }) => hasChanged) || hasLoaded
+  if (!isForAll && named.length === 0) return
+  const [sent, due, builder] = [new Map<string, NodeEffect[]>(), [] as string[], {}]
+  let next = sinks
+  for (const peer of isForAll ? sinks.keys() : named) {
+    const sink = sinks.get(peer)
+    if (sink?.streams === undefined || !context.outbox.contacts.get(peer)?.isSink) continue
+    const effects: NodeEffect[] = []
+    const advanced = advance({ context, peer, effects, isNamed: hasLoaded || named.includes(peer) }, steps, sink)
+    if (advanced === sink) continue
+    next = next.with(peer, advanced, builder)
+    sent.set(peer, effects)
+    if (isBehind(advanced)) due.push(peer)
+  }
+  setRows(context, { sinks: next, due })
+  if (sent.size > 0) reorder(context, sent)
+  if (due.some(peer => sent.get(peer)?.length)) setTimer(context, ['rows', 'send'], 0)
+}
+
+const isBehind = ({ queue, streams }: Sink): boolean =>
+  queue.length > 0 || classes.some(of => streams?.[of]?.isDue === true)
+
+/** Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer that is behind wait. */
+function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEffect[]>): void {
+  const { due } = context.rows
+  const later: NodeEffect[] = []
+  const delay = (peer: string, effect: NodeEffect): void => {
+    setSink(context, peer, { delayed: [...(context.rows.sinks.get(peer) as Sink).delayed, effect] })
+  }
+  for (const effect of context.effects.splice(0)) {
+    if (effect.kind === 'send' && 'sync' in effect.message && sent.has(effect.to)) {
+      if (due.includes(effect.to)) delay(effect.to, effect)
+      else later.push(effect)
+    } else if (effect.kind === 'broadcast' && effect.to.some(peer => sent.has(peer))) {
+      const only = (isKept: (peer: string) => boolean): NodeEffect => {
+        const lives = effect.lives.filter((_, at) => isKept(effect.to[at] as string))
+        return { ...effect, to: effect.to.filter(isKept), lives }
+      }
+      for (const peer of due)
+        if (effect.to.includes(peer))
+          delay(
+            peer,
+            only(each => each === peer),
+          )
+      later.push(due.length === 0 ? effect : only(peer => !due.includes(peer)))
+    } else context.effects.push(effect)
+  }
+  for (const effects of [...sent.values(), later]) for (const effect of effects) context.effects.push(effect)
+}
+
+/** The most that one step sends to a peer. The connection reports backpressure between steps. */
+const stepBytes = 512 * 1024
+
+/** Returns the sink itself if the step means nothing to it. */
+function advance(sending: Sending, steps: readonly Step[], sink: Sink): Sink {
+  const { context, peer, effects, isNamed } = sending
+  const { isSlow } = contactOf(context, peer)
+  const queue = [...sink.queue]
+  let bytes = 0
+  const sendQueued = (): void => {
+    while (!isSlow && bytes < stepBytes && queue.length > 0) {
+      const { of, round, rows: version, end } = queue.shift() as Unsent
+      const rows = encodedBy(steps[classes.indexOf(of)]?.type as AnyCrdt)(version)
+      const message: RowsMessage = { to: 'rows', body: { kind: 'patch', of, round, rows, end } }
+      effects.push({ kind: 'send', to: peer, message })
+      bytes += rows.length
+    }
+  }
+  sendQueued()
+  let streams = sink.streams as NonNullable<Sink['streams']>
+  for (const step of steps) {
+    const stream = streams[step.of]
+    if (stream === undefined || !(step.hasChanged || isNamed)) continue
+    const patch = isSlow || queue.length > 0 ? 'later' : patchFor(sending, step, sink, stream)
+    if (patch === undefined) continue
+    const next = patch === 'later' ? { ...stream, base: stream.base ?? step.before, isDue: true } : patch.stream
+    streams = { ...streams, [step.of]: next }
+    if (patch !== 'later') for (const part of patch.parts) queue.push(part)
+    sendQueued()
+  }
+  if (streams === sink.streams && !isNamed) return sink
+  const next = { ...sink, streams, queue }
+  if (isBehind(next)) return next
+  for (const effect of sink.delayed) effects.push(effect)
+  return { ...next, delayed: [] }
+}
+
+const encodedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity((version: Delta<AnyCrdt>) => encodeQuickly(type, version)),
+)

@@ -1,0 +1,110 @@
+/**
+ * Records what the followers of a store want.
+ */
+
+import { memoByIdentity } from '../../core/base/memo'
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { hasField, isHidden } from '../field-set'
+import type { DataClass } from '../node-message'
+import { contactOf, setContact, setOutbox } from '../outbox/context'
+import { commonDots } from '../outbox/ledger'
+import type { Follow } from '../outbox/messages'
+import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
+import type { RowMap, RowsSettings } from './fields'
+import { type Filter, filterOf } from './filter'
+import { markedMaps } from './markers'
+import type { FilterChange, Want } from './messages'
+import { type Filters, filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
+
+const newSink: Sink = { want: undefined, wanted: noFilters, streams: undefined, queue: [], delayed: [] }
+
+export function setSink(context: RowsContext, peer: string, parts: Partial<Sink>): void {
+  const { sinks, due } = context.rows
+  const sink = { ...(sinks.get(peer) ?? newSink), ...parts }
+  setRows(context, { sinks: sinks.with(peer, sink), due: due.includes(peer) ? due : [...due, peer] })
+}
+
+/** Each filter without keys costs a test for each changed row, and a scan when it is added. */
+const scanningMax = 1000
+const filterBytesMax = 4 * 1024 * 1024
+
+function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
+  const all = [...wanted.values()]
+  const bytes = all.reduce((sum, { id }) => sum + id.length + 64, 0)
+  if (bytes > filterBytesMax || all.filter(({ keys }) => keys === undefined).length > scanningMax) {
+    const reason = `Too many filters: at most ${scanningMax} without keys, and 4 MiB in all.`
+    context.effects.push({ kind: 'disconnect', peer, reason })
+  } else setSink(context, peer, { wanted })
+  context.hasNewDemand = true
+}
+
+export function receiveWant(context: RowsContext, settings: RowsSettings, peer: string, want: Want): void {
+  const { event } = contactOf(context, peer)
+  const { hidden = [] } = event
+  const names = settings.maps.flatMap(({ name }) =>
+    want.onDemand.includes(name) && !isHidden(hidden, name) ? name : [],
+  )
+  const markers = settings.markersOf(names).filter(marker => !hidden.includes(marker))
+  if (markers.length > 0) {
+    setContact(context, peer, { event: { ...event, hidden: [...hidden, ...markers] } })
+    setOutbox(context, { hidesFields: true })
+  }
+  setSink(context, peer, { ...newSink, want })
+  setWanted(context, peer, filtersOf(want.filters))
+}
+
+export function receiveFilters(context: RowsContext, peer: string, { added, removed }: FilterChange): void {
+  const wanted = new Map(context.rows.sinks.get(peer)?.wanted)
+  for (const { id } of removed) wanted.delete(id)
+  for (const filter of added) wanted.set(filter.id, filter)
+  setWanted(context, peer, wanted)
+}
+
+const everyRow = /* @__PURE__ */ memoByIdentity(({ name }: RowMap) => filterOf(name, {}))
+
+/** Returns the filters of a follower in one class. Of a map that it does not load on demand, it gets all rows that it may read. */
+export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
+  return maps.flatMap(map =>
+    want?.onDemand.includes(map.name) ? [...wanted.values()].filter(({ field }) => field === map.name) : everyRow(map),
+  )
+}
+
+export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
+  const { round, claims, isMutual } = follow
+  const isOffer = isMutual && context.outbox.role === 'follower' && context.outbox.upstream === undefined
+  const { want } = context.rows.sinks.get(peer) ?? newSink
+  const streamOf = (of: DataClass): Stream | undefined => {
+    const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
+    const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
+    if (names.length === 0) return undefined
+    const maps = settings.maps.filter(map => map.of === of && names.includes(map.name) && !hasField(hidden, map.name))
+    const { seen } = claims[of]
+    const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
+    return { round, maps, mode, served: noFilters, base: undefined, isDue: true, needed: seen, owed, told: seen }
+  }
+  // Its hashes describe the rows that it had in that round.
+  const current = want?.round === round ? want : want && { ...want, held: [] }
+  const streams = { eventual: streamOf('eventual'), causal: streamOf('causal') }
+  setSink(context, peer, { want: current, streams, queue: [], delayed: [] })
+  context.hasNewDemand = true
+}
+
+export function mention(context: RowsContext, peer: string, of: DataClass, dots: CausalContext): void {
+  const streams = context.rows.sinks.get(peer)?.streams
+  const stream = streams?.[of]
+  if (streams === undefined || stream === undefined) return
+  const owed = joinContexts(stream.owed, unknownDots(context, peer, of, stream, dots))
+  if (owed !== stream.owed) setSink(context, peer, { streams: { ...streams, [of]: { ...stream, owed } } })
+}
+
+/** Returns those of some dots that this store has, and that neither anti-entropy nor a patch brings to a follower. */
+function unknownDots(
+  context: RowsContext,
+  peer: string,
+  of: DataClass,
+  { told }: Stream,
+  dots: CausalContext,
+): CausalContext {
+  const rest = subtractContexts(subtractContexts(dots, told), syncWith(context, of, peer).replica.seen)
+  return commonDots(rest, context[of].sync.replica.seen)
+}

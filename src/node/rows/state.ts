@@ -1,0 +1,178 @@
+/**
+ * What a node knows about single rows: those that it holds, those that it wants, and those that it sends.
+ *
+ * docs/internals/partial-rows.md explains the protocol.
+ */
+
+import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { NodeEffect } from '../node-event'
+import type { DataClass } from '../node-message'
+import type { OutboxState } from '../outbox/state'
+import type { StepContext } from '../part'
+import { lacksOf } from '../replicated/partial-state'
+import type { RowMap, RowsSettings, Table } from './fields'
+import type { Filter } from './filter'
+import { markedMaps } from './markers'
+import type { Interest, PatchEnd, Want } from './messages'
+
+/** Filters by their ids. */
+export type Filters = ReadonlyMap<string, Filter>
+
+export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
+
+/** Returns the filters of `a` that `b` lacks. */
+export const onlyIn = (a: Filters, b: Filters): Filter[] => [...a.values()].filter(({ id }) => !b.has(id))
+
+export const noFilters: Filters = /* @__PURE__ */ new Map()
+
+/** Stands for a row in sets of rows. */
+export const rowId = ({ of, at }: Pick<RowMap, 'of' | 'at'>, key: string): string => `${of} ${at} ${key}`
+
+/** The confirmed rows of one class that a follower holds. Its confirmed state has none of them. */
+export interface Cache {
+  readonly table: Table
+  /** The filters of which it has all rows. */
+  readonly loaded: Filters
+  /** The number of dots that the server had when it sent the last patch. */
+  readonly position: number
+  /** The rows that the upstream no longer sends, and that stay for a pending change or an undo. */
+  readonly kept: ReadonlyMap<string, readonly [map: RowMap, key: string]>
+  /** The round in which the upstream has started to keep them up to date. */
+  readonly round: number | undefined
+  /** The confirmed dots and the hidden fields, when the rows were last made to fit them. */
+  readonly seen: CausalContext
+  readonly lacks: readonly string[] | undefined
+  readonly disk: CacheDisk
+}
+
+export interface CacheDisk {
+  /** What the records hold. Undefined if all must be written again. */
+  readonly saved: Pick<Cache, 'table' | 'loaded' | 'position'> | undefined
+  /** The keys of the records with rows. */
+  readonly keys: ReadonlySet<string>
+  /** A record has the rows whose hashes share this many digits. */
+  readonly digits: number
+}
+
+/** A patch that has arrived in part, or waits for the changes of other fields. */
+export interface Patch {
+  readonly from: string
+  readonly of: DataClass
+  readonly round: number
+  readonly parts: readonly Delta<AnyCrdt>[]
+  readonly edits: Delta<AnyCrdt> | undefined
+  readonly end: PatchEnd | undefined
+}
+
+/** A peer that follows this store, or is about to. */
+export interface Sink {
+  readonly want: Want | undefined
+  readonly wanted: Filters
+  /** Undefined until it follows. */
+  readonly streams: Readonly<Record<DataClass, Stream | undefined>> | undefined
+  /** Encoding and sending wait while its connection is slow. */
+  readonly queue: readonly Unsent[]
+  /** The messages of anti-entropy that must not overtake its rows. */
+  readonly delayed: readonly NodeEffect[]
+}
+
+/** The rows of one class on their way to a follower. */
+export interface Stream {
+  readonly round: number
+  readonly maps: readonly RowMap[]
+  /** The mode of the next patch. */
+  readonly mode: PatchEnd['mode']
+  /** The filters whose rows it has. */
+  readonly served: Filters
+  /** The version of its last patch, if that is older than the version before this step. */
+  readonly base: Delta<AnyCrdt> | undefined
+  /** True if it needs a patch even if no row changes. */
+  readonly isDue: boolean
+  /** The dots of anti-entropy that its last patch has waited for. */
+  readonly needed: CausalContext
+  /** Dots that it must learn even if it may read none of their rows, and those that it has learned that way. */
+  readonly owed: CausalContext
+  readonly told: CausalContext
+}
+
+/** A part of a patch, before it is encoded. */
+export interface Unsent {
+  readonly of: DataClass
+  readonly round: number
+  readonly rows: Delta<AnyCrdt>
+  readonly end: PatchEnd | undefined
+}
+
+/** A filter of this store. Without subscribers, it ends after a while. */
+export interface OwnFilter {
+  readonly filter: Filter
+  readonly subscribers: number
+}
+
+export interface RowsState extends Readonly<Record<DataClass, Cache>> {
+  readonly own: ReadonlyMap<string, OwnFilter>
+  /** The latest rows that an undo history may need, each as a filter. */
+  readonly written: OrderedMap<Filter>
+  /** What neighbors have announced, and those that know the filters of this store. */
+  readonly theirs: ReadonlyMap<string, Interest>
+  readonly informed: readonly string[]
+  /** The filters that the upstream was sent in a round, and the dots that it was asked for. */
+  readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
+  readonly patches: readonly Patch[]
+  readonly sinks: OrderedMap<Sink>
+  /** The sinks that have work left. */
+  readonly due: readonly string[]
+}
+
+export interface WithRows {
+  rows: RowsState
+}
+
+/** The other properties last for one step. */
+export interface RowsContext extends StepContext, WithRows {
+  outboxBefore?: OutboxState
+  /** What confirmed rows have gained. Undefined stands for a change that is no delta. */
+  rowGains?: Map<object, { readonly of: DataClass; readonly delta: Delta<AnyCrdt> | undefined }>
+  /** True if a follower of this store has changed its filters. */
+  hasNewDemand?: boolean
+}
+
+export function emptyRows(): RowsState {
+  const saved = { table: [], loaded: noFilters, position: 0 }
+  const disk = { saved, keys: new Set<string>(), digits: 1 }
+  const cache = { ...saved, kept: new Map(), round: undefined, seen: emptyContext(), lacks: undefined, disk }
+  return {
+    eventual: cache,
+    causal: cache,
+    own: new Map(),
+    written: orderedMap(),
+    theirs: new Map(),
+    informed: [],
+    asked: undefined,
+    patches: [],
+    sinks: orderedMap(),
+    due: [],
+  }
+}
+
+export function setRows(context: RowsContext, parts: Partial<RowsState>): void {
+  context.rows = { ...context.rows, ...parts }
+}
+
+export function setCache(context: RowsContext, of: DataClass, parts: Partial<Cache>): void {
+  setRows(context, { [of]: { ...context.rows[of], ...parts } })
+}
+
+/** Returns the maps of a class of which this store holds only some rows. */
+export function cachedMaps(
+  node: Pick<StepContext, 'partial'>,
+  settings: RowsSettings,
+  of: DataClass,
+): readonly RowMap[] {
+  if (node.partial.lacks.length === 0) return []
+  const names = markedMaps(lacksOf(node, settings[of]), of)
+  return settings.maps.filter(map => map.of === of && names.includes(map.name))
+}
