@@ -42,6 +42,7 @@ export const entries = {
   'meldkit/store': 'src/store/index.ts',
   'meldkit/svelte': 'src/frameworks/svelte.ts',
   'meldkit/telemetry': 'src/telemetry/index.ts',
+  'meldkit/testing': 'src/testing/index.ts',
   'meldkit/transport/broadcast-channel': 'src/adapters/transport/broadcast-channel.ts',
   'meldkit/transport/in-process': 'src/adapters/transport/in-process.ts',
   'meldkit/transport/message-port': 'src/adapters/transport/message-port.ts',

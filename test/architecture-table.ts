@@ -186,6 +186,11 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
+  testing: {
+    holds: 'a server of rooms with its clients, network and clock, for the tests of applications',
+    mayImport: [...toGuarantees, 'store', 'rooms', 'adapters/transport', 'adapters/storage/memory'],
+    impure: true,
+  },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
     mayImport: ['core/base', 'core/codec/value', 'store/status', 'store/watchers'],
@@ -219,7 +224,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
-    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'store', 'telemetry'].map(name => [
+    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'store', 'telemetry', 'testing'].map(name => [
       `${name}/index.ts`,
       folders[name]?.mayImport ?? [],
     ]),

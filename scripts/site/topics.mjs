@@ -205,6 +205,13 @@ const testing = [
     },
   },
   {
+    title: 'Test an application',
+    summary: 'Run a rooms server and its clients in one process, with a network to cut and a clock to advance.',
+    guide: 'docs/testing.md',
+    first: ['testRooms', 'TestRooms'],
+    pattern: /^meldkit\/testing /,
+  },
+  {
     title: 'Simulate faults',
     summary: 'Run data types and protocols under network and disk faults.',
     guide: 'docs/simulate.md',

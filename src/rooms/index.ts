@@ -20,6 +20,6 @@ export type {
 } from './options'
 export type { RateLimit, RateLimits } from './rate-limits'
 export { type ReadRoomOptions, readRoom, type SavedRoom } from './read-room'
-export { rooms } from './rooms'
 export type { ManagedRoomServer, RoomServer } from './server'
+export { rooms } from './socket-server'
 export type { RoomVersion, RoomVersions } from './versions'

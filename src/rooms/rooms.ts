@@ -6,7 +6,6 @@ import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
 import type { Schema } from '../guarantees/schema'
 import { type Storage, StorageError } from '../store/adapter'
-import type { CheckedSchema } from '../store/checked-schema'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
 import { rulesOf } from '../store/content-rules'
@@ -17,12 +16,12 @@ import type { Plan } from '../store/plan'
 import { quietly, reportError, systemClock } from '../store/platform'
 import { admit } from './admission'
 import { bufferBudget } from './buffer-budget'
-import { checkedFilter, checkRoomsOptions, storeOptionsOf } from './check-options'
-import { type Cluster, cluster } from './cluster/cluster'
+import { checkedFilter, storeOptionsOf } from './check-options'
+import type { Cluster, cluster } from './cluster/cluster'
 import { otherProcess } from './cluster/forward'
 import { startEngine } from './cluster/start'
 import { dueRooms } from './due'
-import { openEntrance } from './entrance'
+import type { openEntrance } from './entrance'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
 import type { FollowUpsHost } from './follow-ups/room-follow-ups'
 import { targets } from './follow-ups/targets'
@@ -44,35 +43,18 @@ import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
 import { endsWithin, within } from './waiting'
 
-/**
- * Starts a WebSocket server for many documents, with one store per room. A client selects its room by URL.
- *
- * Rooms are opened on demand, and saved and closed when idle.
- *
- * @throws InvariantError `argument` if an option or the schema is invalid.
- * @throws StorageError if the engine refuses its credentials or its database.
- *
- * @example
- * ```ts
- * import { causal, text } from 'meldkit'
- * import { rooms } from 'meldkit/rooms'
- *
- * // Clients connect to ws://127.0.0.1:<port>/board-7.
- * const server = await rooms({ note: causal(text()) }, { port: 0, host: '127.0.0.1' })
- * await server.close()
- * ```
- *
- * @see docs/rooms.md
- */
-export async function rooms<const S, User = unknown>(
-  schema: CheckedSchema<S>,
-  options: RoomServerOptions<NoInfer<S>, User>,
-): Promise<ManagedRoomServer<S>> {
-  checkRoomsOptions(options as RoomServerOptions)
-  return serve(schema as Schema, { ...options } as RoomServerOptions)
+/** The parts of a server that use sockets. `meldkit/testing` has an entrance of its own, and so needs no `ws`. */
+interface Sockets {
+  readonly openEntrance: typeof openEntrance
+  readonly cluster?: typeof cluster
 }
 
-async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<ManagedRoomServer<S>> {
+/** Does the work of `rooms`, with checked options. */
+export async function serve<S>(
+  schema: Schema,
+  options: RoomServerOptions,
+  sockets: Sockets,
+): Promise<ManagedRoomServer<S>> {
   const { exists, actions, clock = systemClock, replica = 'server', connectionsMax = 10_000, observer } = options
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
@@ -157,12 +139,12 @@ async function serve<S>(schema: Schema, options: RoomServerOptions): Promise<Man
   const reauthorizeHere = (filter: ClientFilter): void => {
     for (const each of [...lobby.visits]) each.reauthorize(filter)
   }
-  const entrance = await openEntrance(options, lobby, plan, (room, request) =>
+  const entrance = await sockets.openEntrance(options, lobby, plan, (room, request) =>
     processes ? processes.screen(room, request) : otherProcess,
   )
   const tookOver = (): void => void counts.takeovers++
   if (engine)
-    processes = cluster({
+    processes = sockets.cluster?.({
       options,
       plan,
       clock,

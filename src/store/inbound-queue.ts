@@ -81,7 +81,7 @@ export class InboundQueue<Event> {
       if (due !== undefined) for (const run of due) run()
     } else if (!this.#isScheduled && !this.#isPaused) {
       this.#isScheduled = true
-      afterTurn(() => this.#slice())
+      ;(this.clock.afterTurn ?? afterTurn)(() => this.#slice())
     }
   }
 }

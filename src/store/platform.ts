@@ -13,11 +13,14 @@ export interface Clock {
   readonly monotonicMs: () => number
   /** Calls `run` after `ms` milliseconds, and returns a cancel function. If `holds` is true, the timer keeps the process alive. */
   readonly after: (ms: number, run: () => void, holds: boolean) => () => void
+  /** Calls `run` after the current work. A store yields with it between batches. Default: after a turn of the event loop. */
+  readonly afterTurn?: (run: () => void) => void
 }
 
 /** What only some machines have. Read at each use, so that what replaces it is found, too. */
 interface Globals {
-  readonly setImmediate?: (run: () => void) => void
+  /** The fake timers of Vitest, Jest and Sinon add `clock`. */
+  readonly setImmediate?: { (run: () => void): void; readonly clock?: unknown }
   readonly MessageChannel?: new () => {
     readonly port1: { onmessage: (() => void) | null; readonly close: () => void }
     readonly port2: { readonly postMessage: (message: null) => void }
@@ -68,8 +71,10 @@ const resolved = /* @__PURE__ */ Promise.resolve()
 
 /** Calls `run` after the event loop has had a turn: input, painting and timers come first. */
 export function afterTurn(run: () => void): void {
-  if (here.setImmediate !== undefined) here.setImmediate(run)
-  else if (here.MessageChannel !== undefined) {
+  // A fake one would wait until the test advances its timers.
+  if (here.setImmediate?.clock) soon(run)
+  else if (here.setImmediate) here.setImmediate(run)
+  else if (here.MessageChannel) {
     // Unlike a timer of 0 ms, a message is not held back when many follow each other.
     const { port1, port2 } = new here.MessageChannel()
     port1.onmessage = () => {
@@ -82,7 +87,7 @@ export function afterTurn(run: () => void): void {
 
 /** Tells people of an error that no caller can get, as the platform does it. */
 export function reportError(error: unknown): void {
-  if (here.reportError !== undefined) here.reportError(error)
+  if (here.reportError) here.reportError(error)
   else here.console?.error(error)
 }
 
@@ -102,7 +107,7 @@ export function quietly(onError: (error: unknown) => void): (error: unknown) => 
   }
 }
 
-/** Returns true in pages and their workers, where code comes over the network. */
+/** Returns true in pages and their workers, where code comes over the network. Fake timers reveal a simulated page. */
 export function isDownloaded(): boolean {
-  return 'document' in here || 'importScripts' in here
+  return !here.setImmediate?.clock && ('document' in here || 'importScripts' in here)
 }

@@ -43,6 +43,9 @@ export interface CheckTokenOptions<Answer extends Admission = Admission> {
   readonly admit?: ((claims: TokenClaims) => Answer | Promise<Answer>) | undefined
 }
 
+/** The key of the server's time in a request of `testRooms`. It is a symbol, so no client's data can have it. */
+export const serverTime: unique symbol = /* @__PURE__ */ Symbol('serverTime')
+
 /** As long as the hash, which RFC 7518 demands. */
 const secretBytesMin = 32
 const tokenLengthMax = 4096
@@ -115,7 +118,7 @@ export async function issueToken(
  */
 export async function checkToken<Answer extends Admission = Admission>(
   secret: string | Uint8Array,
-  { name, credentials }: Pick<Hello, 'name' | 'credentials'>,
+  hello: Pick<Hello, 'name' | 'credentials'>,
   admit?: CheckTokenOptions<Answer>['admit'] | CheckTokenOptions<Answer>,
   options: number | Omit<CheckTokenOptions, 'admit'> = {},
 ): Promise<Answer | string> {
@@ -126,7 +129,8 @@ export async function checkToken<Answer extends Admission = Admission>(
   const { admit: answerTo = () => true as Answer, ...expected } = given
   checkClaimOptions(expected)
   const { audience, issuer } = expected
-  const nowS = (typeof options === 'number' ? options : Date.now()) / 1000
+  const { name, credentials, [serverTime]: nowMs = Date.now() }: typeof hello & { [serverTime]?: number } = hello
+  const nowS = (typeof options === 'number' ? options : nowMs) / 1000
   const claims = await signedClaims(await keyOf(secret), credentials)
   if (typeof claims === 'string') return claims
   const { sub, exp, aud, iss, nbf = 0, iat = 0 } = claims

@@ -3,7 +3,8 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, readRoom, rooms } from 'meldkit/rooms'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { type Clock, open } from 'meldkit/store'
+import { open } from 'meldkit/store'
+import { testRooms } from 'meldkit/testing'
 import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
@@ -12,13 +13,6 @@ import { deadline, gate, pause, revisionTable, socketTo, until, urlOf } from '..
 import { A1, actions, callsTo, contentOf, oneSale, queue, type Shop, schema, type User } from './shop'
 
 type Options = RoomServerOptions<typeof schema, User>
-
-/** The pauses of retries, and between two looks at the due rooms, are 50 times as short. */
-const clock: Clock = {
-  ...systemClock,
-  after: (ms, run, holds) =>
-    systemClock.after(!holds && [250, 500, 1000, 10_000].includes(ms) ? ms / 50 : ms, run, holds),
-}
 
 async function serve(options: Options = {}) {
   const errors: unknown[] = []
@@ -64,6 +58,7 @@ function disks() {
   return { storage, keys, afterCrash }
 }
 
+const asAnn: Options = { actions, authorize: () => ({ user: { id: 'ann' }, actions: ['plan'] }) }
 const content = (store: Shop) => contentOf({ wait: promise => promise }, store)
 const hasOrders = (store: Shop, ...orders: string[]) => until(() => [...store.orders.value].join() === orders.join())
 const sell = (room: string) => ({ room, action: 'buy', args: A1, orElse: { action: 'note', args: 'refund' } })
@@ -135,12 +130,13 @@ describe('a follow-up in another room', () => {
     const { storage } = disks()
     let failures = 3
     const failing = (room: string) => (room === 'fest' && failures-- > 0 ? (undefined as never) : storage(room))
-    const { join, orders, errors } = await serve({ storage: failing, clock })
-    const { calls } = await join('jazz')
-    await calls.plan([sell('fest')])
-    await until(() => failures < 0)
-    await hasOrders((await join('fest')).store, 'ann A1')
-    expect([await orders('jazz'), errors.splice(0).length]).toEqual([[], 3])
+    const errors: unknown[] = []
+    await using app = await testRooms(schema, { ...asAnn, storage: failing, onError: error => errors.push(error) })
+    const jazz = await app.client('jazz')
+    await callsTo(jazz).plan([sell('fest')])
+    await app.advance('10s')
+    const fest = await app.client('fest')
+    expect([[...jazz.orders.value], [...fest.orders.value], errors.length]).toEqual([[], ['ann A1'], 3])
   })
 
   test.each(['before', 'after'])('runs once if the server crashes %s that room has saved it', async when => {
@@ -180,23 +176,19 @@ describe('the due rooms', () => {
 
   test('open a room at its time and not before, also after a restart and a server without actions', async () => {
     const { storage, keys } = disks()
-    const first = await serve({ storage })
-    await (await first.join('jazz')).calls.plan([noteIn(60_000)])
-    await first.server.close()
-    const plain = await serve({ storage, actions: undefined as never, authorize: () => true })
-    await plain.orders('jazz')
-    await plain.server.close()
-    let [opens, aheadMs] = [0, 0]
-    const { orders } = await serve({
-      storage,
-      onOpen: () => opens++,
-      clock: { ...clock, wallMs: () => Date.now() + aheadMs },
-    })
-    await pause(250)
+    const first = await testRooms(schema, { ...asAnn, storage })
+    await callsTo(await first.client('jazz')).plan([noteIn(60_000)])
+    await first.close()
+    const plain = await testRooms(schema, { storage })
+    await plain.client('jazz')
+    await plain.close()
+    let opens = 0
+    await using app = await testRooms(schema, { ...asAnn, storage, onOpen: () => opens++ })
+    await app.advance('15s')
     expect(opens).toBe(0)
-    aheadMs = 60_000
-    await until(() => keys('jazz', 'actions/later/').length === 0)
-    expect(await orders('jazz')).toEqual(['ann late'])
+    await app.advance('45s')
+    expect(keys('jazz', 'actions/later/')).toEqual([])
+    expect([...(await app.client('jazz')).orders.value]).toEqual(['ann late'])
   })
 
   test('get a restored and a copied room, and a deleted one stays deleted', async () => {

@@ -123,7 +123,7 @@ export function memoryStorage(label = 'memory'): MemoryStorage {
         return new Promise((resolve, reject) => {
           queue.push({ changes, resolve, reject })
           // Not at once: nothing is safe in the moment in which it is asked for.
-          queueMicrotask(flush)
+          void Promise.resolve().then(flush)
         })
       },
       async close() {

@@ -3,8 +3,9 @@
  *
  * It does not copy bytes, so a sender must not modify a frame afterwards.
  */
-import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
+import type { Transport, TransportHost } from '../../store/adapter'
 import { backoffMs } from './backoff'
+import { openPair, type Route } from './in-process-pair'
 import { later } from './later'
 
 /** Options of `inProcessHub`. */
@@ -62,15 +63,11 @@ export interface InProcessHub {
 }
 
 /** Two ends, and what the hub knows of the way between them. */
-interface Way {
-  /** A server comes before its client. */
-  readonly names: readonly [string, string]
-  readonly hasServer: boolean
+interface Way extends Route {
   /** The running transport of the client, if the way has one. */
   client: TransportHost | undefined
   /** True if the client was refused for good. */
   isFinal: boolean
-  state: 'whole' | 'cut' | 'stalled'
   /** Undefined while there is no connection. */
   close: ((reason: string) => void) | undefined
   failures: number
@@ -202,81 +199,4 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
       }
     },
   }
-}
-
-/** One end of a connection. */
-interface End {
-  handlers: ConnectionHandlers | undefined
-  /** Frames under way to here, in their order: a timer lets the first arrive, whichever frame it was set for. */
-  flying: Uint8Array[]
-  /** Frames that have arrived and wait to be taken. */
-  inbox: Uint8Array[]
-  isReading: boolean
-  /** Bytes sent from here that the other end has not taken. */
-  sentBytes: number
-}
-
-const newEnd = (): End => ({ handlers: undefined, flying: [], inbox: [], isReading: true, sentBytes: 0 })
-
-/** Opens both ends; gives back what closes them. `onClosed` is called once, after both were told. */
-function openPair(
-  way: Way,
-  hosts: readonly [TransportHost, TransportHost],
-  delay: { readonly ms: number },
-  onClosed: (code: CloseCode) => void,
-): (reason: string) => void {
-  const ends = [newEnd(), newEnd()] as const
-  let isOpen = true
-  let isClosing = false
-
-  function close(reason: string, code: CloseCode = 'ended'): void {
-    if (isClosing) return
-    isClosing = true
-    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent before arrives.
-    queueMicrotask(() => {
-      isOpen = false
-      for (const { handlers } of ends) handlers?.closed(reason, code)
-      onClosed(code)
-    })
-  }
-
-  function take(from: End, to: End): void {
-    while (isOpen && to.isReading && to.inbox.length > 0) {
-      const frame = to.inbox.shift() as Uint8Array
-      from.sentBytes -= frame.length
-      to.handlers?.frame(frame)
-    }
-  }
-
-  const connectionOf = (from: End, to: End, label: string): Connection => ({
-    label: `in-process ${label}`,
-    info: { name: label },
-    ...(way.hasServer && { isIncoming: from === ends[0] }),
-    bufferedBytes: () => from.sentBytes,
-    close,
-    send(frame) {
-      if (isClosing || way.state === 'stalled') return
-      from.sentBytes += frame.length
-      to.flying.push(frame)
-      const arrive = () => {
-        const first = to.flying.shift() as Uint8Array
-        if (way.state === 'stalled') {
-          from.sentBytes -= first.length
-          return
-        }
-        to.inbox.push(first)
-        take(from, to)
-      }
-      if (delay.ms === 0) queueMicrotask(arrive)
-      else later(arrive, delay.ms)
-    },
-    setReading(isReading) {
-      from.isReading = isReading
-      if (isReading) queueMicrotask(() => take(to, from))
-    },
-  })
-
-  ends[0].handlers = hosts[0].connected(connectionOf(ends[0], ends[1], way.names[1]))
-  ends[1].handlers = hosts[1].connected(connectionOf(ends[1], ends[0], way.names[0]))
-  return close
 }

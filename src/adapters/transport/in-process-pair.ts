@@ -1,0 +1,89 @@
+/** One connection within a process, with both of its ends. */
+import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
+import { soon } from '../../store/platform'
+import { later } from './later'
+
+/** The two participants, and the state of the network between them. */
+export interface Route {
+  /** A server comes before its client. */
+  readonly names: readonly [string, string]
+  readonly hasServer: boolean
+  state: 'whole' | 'cut' | 'stalled'
+}
+
+/** One end of a connection. */
+interface End {
+  handlers: ConnectionHandlers | undefined
+  /** Frames under way to here, in their order: a timer lets the first arrive, whichever frame it was set for. */
+  flying: Uint8Array[]
+  /** Frames that have arrived and wait to be taken. */
+  inbox: Uint8Array[]
+  isReading: boolean
+  /** Bytes sent from here that the other end has not taken. */
+  sentBytes: number
+}
+
+const newEnd = (): End => ({ handlers: undefined, flying: [], inbox: [], isReading: true, sentBytes: 0 })
+
+/** Opens both ends, and returns a function that closes them. `onClosed` is called once, after both have closed. */
+export function openPair(
+  way: Route,
+  hosts: readonly [Pick<TransportHost, 'connected'>, Pick<TransportHost, 'connected'>],
+  delay: { readonly ms: number },
+  onClosed: (code: CloseCode) => void,
+): (reason: string) => void {
+  const ends = [newEnd(), newEnd()] as const
+  let isOpen = true
+  let isClosing = false
+
+  function close(reason: string, code: CloseCode = 'ended'): void {
+    if (isClosing) return
+    isClosing = true
+    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent before arrives.
+    soon(() => {
+      isOpen = false
+      for (const { handlers } of ends) handlers?.closed(reason, code)
+      onClosed(code)
+    })
+  }
+
+  function take(from: End, to: End): void {
+    while (isOpen && to.isReading && to.inbox.length > 0) {
+      const frame = to.inbox.shift() as Uint8Array
+      from.sentBytes -= frame.length
+      to.handlers?.frame(frame)
+    }
+  }
+
+  const connectionOf = (from: End, to: End, label: string): Connection => ({
+    label: `in-process ${label}`,
+    info: { name: label },
+    ...(way.hasServer && { isIncoming: from === ends[0] }),
+    bufferedBytes: () => from.sentBytes,
+    close,
+    send(frame) {
+      if (isClosing || way.state === 'stalled') return
+      from.sentBytes += frame.length
+      to.flying.push(frame)
+      const arrive = () => {
+        const first = to.flying.shift() as Uint8Array
+        if (way.state === 'stalled') {
+          from.sentBytes -= first.length
+          return
+        }
+        to.inbox.push(first)
+        take(from, to)
+      }
+      if (delay.ms === 0) soon(arrive)
+      else later(arrive, delay.ms)
+    },
+    setReading(isReading) {
+      from.isReading = isReading
+      if (isReading) soon(() => take(to, from))
+    },
+  })
+
+  ends[0].handlers = hosts[0].connected(connectionOf(ends[0], ends[1], way.names[1]))
+  ends[1].handlers = hosts[1].connected(connectionOf(ends[1], ends[0], way.names[0]))
+  return close
+}

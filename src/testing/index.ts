@@ -1,0 +1,8 @@
+/**
+ * Tests of applications on Node: a rooms server, its clients, a network and a clock in one process.
+ *
+ * @packageDocumentation
+ */
+
+export type { TestClientOptions, TestRooms } from './app'
+export { testRooms } from './test-rooms'
