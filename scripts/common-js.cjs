@@ -42,6 +42,7 @@ function asCommonJs(code) {
       (_, names, id) => `const ${names.replaceAll(' as ', ': ')} = require(${id});`,
     )
     .replace(/^import \* as (\w+) from (".*");$/gm, 'const $1 = require($2);')
+    .replace(/^import (\w+) from ("node:.*");$/gm, 'const $1 = require($2);')
     .replace(/^import (\w+) from (".*");$/gm, 'const { default: $1 } = require($2);')
     .replace(/\bimport\(("\.[^"]*")\)/g, 'Promise.resolve($1).then(require)')
     .replace(/^import (".*");$/gm, 'require($1);')

@@ -78,7 +78,7 @@ export class InboundQueue<Event> {
     if (this.#events.first() === undefined) {
       const due = this.#whenIdle
       this.#whenIdle = undefined
-      if (due !== undefined) for (const run of due) run()
+      if (due) for (const run of due) run()
     } else if (!this.#isScheduled && !this.#isPaused) {
       this.#isScheduled = true
       ;(this.clock.afterTurn ?? afterTurn)(() => this.#slice())

@@ -71,7 +71,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
       every: (ms, run) => repeating(clock, ms, run),
       nowMs: clock.monotonicMs,
       // More is read once the node has processed what was read.
-      soon: run => shell.inbound.idle(() => (clock.afterTurn ?? afterTurn)(run)),
+      soon: run => shell.inbound.idle(() => afterTurn(run)),
     },
   }
 }

@@ -109,5 +109,5 @@ export function quietly(onError: (error: unknown) => void): (error: unknown) => 
 
 /** Returns true in pages and their workers, where code comes over the network. Fake timers reveal a simulated page. */
 export function isDownloaded(): boolean {
-  return !here.setImmediate?.clock && ('document' in here || 'importScripts' in here)
+  return ('document' in here || 'importScripts' in here) && !here.setImmediate?.clock
 }

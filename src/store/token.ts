@@ -208,7 +208,8 @@ function recordOf(part: string): Readonly<Record<string, unknown>> | undefined {
 
 async function keyOf(secret: string | Uint8Array): Promise<unknown> {
   const bytes = typeof secret === 'string' ? bytesOf(secret) : secret
-  const length = bytes instanceof Uint8Array ? bytes.length : 0
+  // Under jsdom, the bytes of `TextEncoder` and `Buffer` are no instances of the global `Uint8Array`.
+  const length = bytes?.[Symbol.toStringTag] === 'Uint8Array' ? bytes.length : 0
   invariant(length >= secretBytesMin, 'argument', () => {
     return `Token: the secret must have at least ${secretBytesMin} bytes, got ${length}. Make one with "openssl rand -base64 32".`
   })

@@ -1,11 +1,11 @@
 /** The network of a test: connections from clients to the lobby of a rooms server, without sockets. */
 
 import type { IncomingHttpHeaders } from 'node:http'
-import { backoffMs, stableMsDefault } from '../adapters/transport/backoff'
+import { backoffMs } from '../adapters/transport/backoff'
 import { openPair, type Route } from '../adapters/transport/in-process-pair'
 import type { Entrance } from '../rooms/entrance'
 import { checkRoomName } from '../rooms/names'
-import { type Lobby, visit } from '../rooms/visit'
+import { type Lobby, type Visit, visit } from '../rooms/visit'
 import type { Connection, Transport, TransportHost } from '../store/adapter'
 import type { Time } from './time'
 
@@ -32,6 +32,8 @@ interface Dialer {
 
 /** The pause after a connection that ended without a refusal. It is short, so `settle` includes the reconnect. */
 const reconnectMs = 10
+/** After so many failures in a row, a client backs off. */
+const briefMax = 2
 
 export function testNetwork({ clock, touch }: Time): Network {
   const online = new Map<unknown, boolean>()
@@ -53,9 +55,9 @@ export function testNetwork({ clock, touch }: Time): Network {
     let cancelRetry = (): void => {}
     let [failures, isFinal] = [0, false]
 
-    function retry(isBrief: boolean): void {
+    function retry(isEnded: boolean): void {
+      const isBrief = ++failures <= briefMax && isEnded
       touch()
-      failures = isBrief ? 0 : failures + 1
       cancelRetry = clock.after(isBrief ? reconnectMs : backoffMs(failures, host.random(), {}), dial, false)
     }
 
@@ -67,16 +69,19 @@ export function testNetwork({ clock, touch }: Time): Network {
         retry(false)
         return
       }
-      const [address, sinceMs] = [`127.0.0.1:${++ports}`, clock.monotonicMs()]
+      const address = `127.0.0.1:${++ports}`
+      let visitor: Visit | undefined
       const route: Route = { names: [room, address], hasServer: true, state: 'whole' }
       const ends = [
-        { connected: (end: Connection) => visit(server, watched(end, { headers, address }, address), room) },
+        {
+          connected: (end: Connection) => (visitor = visit(server, watched(end, { headers, address }, address), room)),
+        },
         { connected: (end: Connection) => host.connected(watched(end, {}, transport.label)) },
       ] as const
       const close = openPair(route, ends, { ms: 0 }, code => {
         open = undefined
         isFinal = code === 'final'
-        if (clock.monotonicMs() - sinceMs >= stableMsDefault) failures = 0
+        if (code === 'ended' && visitor?.isAccepted?.()) failures = 0
         if (!isFinal && dialers.has(dialer)) retry(code === 'ended')
       })
       open = { route, close }

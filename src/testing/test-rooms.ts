@@ -62,8 +62,11 @@ export async function testRooms<const S, User = unknown>(
 const isObject = (given: unknown): boolean => typeof given === 'object' && given !== null
 const check = (fact: boolean, message: string): void => invariant(fact, 'argument', () => `testRooms: ${message}`)
 
-/** A connection without sockets never dies unnoticed, and pings would take most of the time of `advance`. */
-const connections = { keepAliveMs: 86_400_000 }
+/**
+ * No connection here dies unnoticed, and pings would take most of the time of `advance`. Large input is read without
+ * a pause, which `settle` would take for its end.
+ */
+const connections = { keepAliveMs: 86_400_000, turnBytesMax: Number.MAX_SAFE_INTEGER }
 /** `settle` gives up after so many timers. */
 const roundsMax = 10_000
 
@@ -99,7 +102,8 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
     time.touch()
     for (let rounds = 0; ; rounds++) {
       await hooks.idle()
-      if (!time.hurry()) return throwErrors()
+      throwErrors()
+      if (!time.hurry()) return
       check(
         rounds < roundsMax,
         'the stores do not come to rest. Does a listener or a hook answer each change with one?',

@@ -1,5 +1,6 @@
 // `testRooms` runs the real server: permissions, limits, hooks and feeds, and its errors fail a test.
 
+import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { callsOf, open, rulesOf, type Storage, type Store } from 'meldkit/store'
@@ -143,6 +144,14 @@ describe('the network', () => {
     expect([ann.likes.value, bob.likes.value]).toEqual([2, 2])
   })
 
+  test('delivers over a megabyte within one settle', async () => {
+    await using app = await testRooms(schema)
+    const [ann, bob] = [await app.client('jazz'), await app.client('jazz')]
+    ann.note.change(note => note.insert(0, randomBytes(900_000).toString('base64')))
+    await app.settle()
+    expect(bob.note.value.length).toBe(1_200_000)
+  })
+
   test('reaches a store that the application opens', async () => {
     await using app = await testRooms(schema)
     const [ann, transport] = [await app.client('jazz'), app.transport('jazz')]
@@ -209,6 +218,17 @@ describe('errors', () => {
     expect(onError).toHaveBeenCalledOnce()
     await app.close()
     await expect(app.settle()).rejects.toThrow('this app is closed')
+  })
+
+  test('of a credentials function reject client, and the client backs off', async () => {
+    fakeTimers()
+    silence()
+    await using app = await testRooms(schema)
+    const credentials = () => Promise.reject(new Error('No token'))
+    const onError = vi.fn()
+    await app.client('jazz', { credentials, onError, onRefused() {} })
+    expect(onError.mock.calls.length).toBeLessThan(5)
+    await expect(app.client('jazz', { credentials, onRefused() {} })).rejects.toThrow('No token')
   })
 
   test('name a hook that never ends', async () => {
