@@ -118,7 +118,7 @@ export interface TestRooms<S> extends AsyncDisposable {
    */
   readonly restart: () => Promise<void>
   /**
-   * Moves the clock forward, and runs the timers on the way in order. Fake timers move too.
+   * Moves the clock forward, and runs the timers that become due, in order. Fake timers move too.
    *
    * @example
    * ```ts

@@ -1,4 +1,4 @@
-/** Follows the calls of an application's asynchronous functions, such as `authorize`, so that a test can wait for them. */
+/** Follows the calls of an application's asynchronous functions, such as `authorize`, so a test can wait for them. */
 
 import { isPlainObject } from '../core/codec/value'
 import type { Storage } from '../store/adapter'

@@ -26,7 +26,7 @@ import { testTime } from './time'
 /**
  * Starts a rooms server for a test, with clients, a network to cut and a clock to advance. It needs no port.
  *
- * @param options The options of `rooms`, except `engine` and `clock`. Those of the listener, such as `port`, are ignored.
+ * @param options The options of `rooms`, except `engine` and `clock`. It ignores `port` and other socket options.
  * @throws InvariantError `argument` if an option or the schema is invalid.
  *
  * @example
@@ -104,10 +104,7 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
       await hooks.idle()
       throwErrors()
       if (!time.hurry()) return
-      check(
-        rounds < roundsMax,
-        'the stores do not come to rest. Does a listener or a hook answer each change with one?',
-      )
+      check(rounds < roundsMax, 'the stores never become idle. Does a listener or a hook answer each change with one?')
     }
   }
 

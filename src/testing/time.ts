@@ -1,7 +1,7 @@
 /**
  * The time of a test: that of the process, real or fake, plus what the test has skipped.
  *
- * A timer runs when that time reaches it. It also runs after its length in real time, so fake timers block no operation.
+ * A timer runs when that time reaches it. It also runs after its length in real time, so fake timers block nothing.
  * Stores yield without the event loop. All work that a timer causes therefore ends before the next fake timer runs.
  */
 
