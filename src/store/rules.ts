@@ -91,7 +91,7 @@ export class RuledAccess implements Access {
     if (!rules?.size || given === undefined) return undefined
     // Servers hold all rows, and apply the rules to their own clients.
     if (given.forward || role === 'server' || (given.members && this.peers.members().includes(name))) return undefined
-    const { user = null } = given
+    const { user } = given
     const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
     const failed = (error: unknown): false => {
       // A rule that fails for one row mostly fails for thousands.
@@ -99,18 +99,20 @@ export class RuledAccess implements Access {
       this.#hasReadFailed = true
       return false
     }
-    const readerOf = (label: string) => (key: string, row: unknown) => {
-      try {
-        const answer = rules.get(label)?.({ user: given.user, key, row } as never)
-        if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
-        return answer === true
-      } catch (error) {
-        return failed(error)
+    const readerOf =
+      (label: string, rule = rules.get(label)) =>
+      (key: string, row: unknown) => {
+        try {
+          const answer = rule?.({ user, key, row } as never)
+          if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
+          return answer === true
+        } catch (error) {
+          return failed(error)
+        }
       }
-    }
     const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
     const hash = hashWriter(0)
-    hash.value(user)
+    hash.value(user ?? null)
     return { readers, markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
   }
 

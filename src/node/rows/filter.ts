@@ -79,9 +79,13 @@ export function parseFilter(id: unknown): Filter {
 /** Returns true if a filter selects a row. The row of an `mvMap` is selected if one of its values is. */
 export function matches({ keys, prefix, where }: Filter, key: string, row: unknown): boolean {
   if (keys?.has(key) === false || !key.startsWith(prefix)) return false
-  const fits = (value: unknown): boolean =>
-    typeof value === 'object' && value !== null && where.every(([name, wanted]) => Reflect.get(value, name) === wanted)
-  return where.length === 0 || (Array.isArray(row) ? row.some(fits) : fits(row))
+  return where.length === 0 || (Array.isArray(row) ? row.some(value => meets(where, value)) : meets(where, row))
+}
+
+function meets(where: Filter['where'], value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  for (const { 0: name, 1: wanted } of where) if ((value as Record<string, unknown>)[name] !== wanted) return false
+  return true
 }
 
 /** Returns true if some filters together select every row that `filter` can select. */

@@ -59,13 +59,46 @@ const selections = /* @__PURE__ */ memoByIdentity((filters: Filters) =>
   memoByIdentity((map: RowMap) => selectionOf(filters.values(), map)),
 )
 
+// These run for each row of a scan, and for each follower of a change, so they allocate nothing.
+
+function fitsKey({ byKey, scanning }: Selection, key: string): boolean {
+  for (const { prefix } of scanning) if (key.startsWith(prefix)) return true
+  return byKey.has(key)
+}
+
+function fitsRow({ byKey, scanning }: Selection, key: string, row: unknown): boolean {
+  if (row === undefined) return false
+  for (const filter of scanning) if (matches(filter, key, row)) return true
+  if (byKey.size > 0) for (const filter of byKey.get(key) ?? []) if (matches(filter, key, row)) return true
+  return false
+}
+
 /** Returns the row in a cell if a filter selects it. The row is built only if its key fits. */
-function selectedRow({ byKey, scanning }: Selection, { show }: RowMap, key: string, cell: unknown): unknown {
-  const named = byKey.get(key)
-  if (named === undefined && !scanning.some(({ prefix }) => key.startsWith(prefix))) return undefined
-  const row = contentOf(show, key, cell)
-  const fits = (filter: Filter): boolean => matches(filter, key, row)
-  return row !== undefined && (scanning.some(fits) || named?.some(fits)) ? row : undefined
+function selectedRow(selection: Selection, { show }: RowMap, key: string, cell: unknown): unknown {
+  const row = fitsKey(selection, key) ? contentOf(show, key, cell) : undefined
+  return fitsRow(selection, key, row) ? row : undefined
+}
+
+/** The rows of one map that a follower holds. A change tests all of these, so each is one flat object. */
+export interface Holder extends Pick<Reader, 'map' | 'canRead'> {
+  readonly peer: string
+  /** Undefined stands for all rows. */
+  readonly selection: Selection | undefined
+}
+
+export function holderOf(peer: string, { map, canRead }: Reader, filters: Filters | undefined): Holder {
+  const selection = filters && selections(filters)(map)
+  const isAll = selection?.scanning.some(({ prefix, where }) => prefix === '' && where.length === 0)
+  return { peer, map, canRead, selection: isAll ? undefined : selection }
+}
+
+/** Returns true if a follower holds one of the changed rows, before or after its change. */
+export function holdsAny({ selection, canRead }: Holder, { rows }: Difference): boolean {
+  for (const { 0: key, 1: row } of rows) {
+    const isSelected = selection === undefined || fitsRow(selection, key, row)
+    if (isSelected && (canRead === undefined || (row !== undefined && canRead(key, row)))) return true
+  }
+  return false
 }
 
 /** Returns true if one of some filters selects the row in a cell. */
@@ -119,6 +152,8 @@ type Change = readonly [key: string, was: unknown, now: unknown]
 export interface Difference {
   readonly now: Cells
   readonly changes: readonly Change[]
+  /** The changed rows, each before and after. */
+  readonly rows: readonly Entry[]
   /** The delta that leads from the one to the other, if it is known. */
   readonly edits: Cells | undefined
   readonly dots: CausalContext
@@ -134,7 +169,8 @@ export function differenceOf(
   eachDifference(cellsIn(was.state, map), cellsIn(now.state, map), (key, a, b) => changes.push([key, a, b]))
   // The rows of other maps are single values.
   const edits = gain && map.type.tag === 'orMap' ? cellsIn(gain.state, map) : undefined
-  return { now: cellsIn(now.state, map), changes, edits, dots: gain?.seen ?? emptyContext() }
+  const rows = changes.flatMap(([key, ...cells]) => cells.map((cell): Entry => [key, contentOf(map.show, key, cell)]))
+  return { now: cellsIn(now.state, map), changes, rows, edits, dots: gain?.seen ?? emptyContext() }
 }
 
 /** A follower's filters at its last patch, and now. */

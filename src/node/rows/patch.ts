@@ -38,7 +38,16 @@ import {
 } from './fields'
 import { type Filter, isCovered } from './filter'
 import type { PatchEnd } from './messages'
-import { differenceOf, type Entry, firstNews, type News, nextNews, offeredNews, type Reader } from './news'
+import {
+  type Difference,
+  differenceOf,
+  type Entry,
+  firstNews,
+  type News,
+  nextNews,
+  offeredNews,
+  type Reader,
+} from './news'
 import { filtersIn } from './sinks'
 import {
   cachedMaps,
@@ -62,7 +71,9 @@ export interface Step {
   readonly gain: Delta<AnyCrdt> | undefined
   /** The maps of which this store holds only some rows itself. */
   readonly cached: readonly RowMap[]
-  readonly differenceTo: (base: Delta<AnyCrdt>) => (map: RowMap) => ReturnType<typeof differenceOf>
+  /** The differences of this step, by the position of their map. */
+  readonly differences: readonly (Difference | undefined)[]
+  readonly differenceTo: (base: Delta<AnyCrdt>) => (map: RowMap) => Difference
   /** Followers that get the same rows share their bytes. */
   readonly made: Map<string, Made>
 }
@@ -72,11 +83,14 @@ type Made = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Ar
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
   const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
-  const hasChanged = settings.maps.some(map => map.of === of && before.state[map.at] !== now.state[map.at])
+  const changed = settings.maps.filter(map => map.of === of && before.state[map.at] !== now.state[map.at])
+  const hasChanged = changed.length > 0
   const gain = hasChanged ? gainOf(context, type, of, before, now) : undefined
   const differenceTo = memoByIdentity((base: Delta<AnyCrdt>) =>
     memoByIdentity((map: RowMap) => differenceOf(map, base, now, base === before ? gain : undefined)),
   )
+  const differences: Difference[] = []
+  for (const map of changed) differences[map.at] = differenceTo(before)(map)
   return {
     of,
     type,
@@ -85,6 +99,7 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
     hasChanged,
     gain,
     cached: cachedMaps(context, settings, of),
+    differences,
     differenceTo,
     made: new Map(),
   }
@@ -141,15 +156,13 @@ export function patchFor(
   const filters = sending.isNamed ? servable(sending, step, sink, stream) : served
   if (filters === 'later') return filters
   if (mode === 'offer' && !stream.isDue && !step.hasChanged && filters === served) return undefined
-  const { readers, hidden = [] } = contactOf(context, peer).event
   const writers = new Set(owed.ids)
   const news = maps.flatMap(map => {
-    const canRead = readers?.get(map.name)
-    const reader: Reader = { map, canRead, isStripped: canRead !== undefined || hidden.includes(historyOf(of)) }
+    const reader = readerOf(context, peer, map)
     const cells = cellsIn(now.state, map)
     if (mode === 'next')
       return nextNews(reader, [served, filters], step.differenceTo(stream.base ?? step.before)(map), writers) ?? []
-    if (mode === 'offer' && canRead === undefined) return offeredNews(map, cells)
+    if (mode === 'offer' && reader.canRead === undefined) return offeredNews(map, cells)
     return firstNews(
       reader,
       filters,
@@ -178,6 +191,12 @@ export function patchFor(
     parts: parts.map((rows, at) => ({ of, round, rows, end: at === parts.length - 1 ? end : undefined })),
     stream: { round, maps, mode: mode === 'offer' ? mode : 'next', served: filters, base: undefined, isDue: false, needed, owed: emptyContext(), told }, // biome-ignore format: one line
   }
+}
+
+export function readerOf(context: RowsContext, peer: string, map: RowMap): Reader {
+  const { readers, hidden = [] } = contactOf(context, peer).event
+  const canRead = readers?.get(map.name)
+  return { map, canRead, isStripped: canRead !== undefined || hidden.includes(historyOf(map.of)) }
 }
 
 function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {

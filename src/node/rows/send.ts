@@ -14,12 +14,14 @@ import type { NodeState } from '../node-state'
 import { contactOf } from '../outbox/context'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
-import { patchFor, type Sending, type Step, stepOf } from './patch'
+import { holderOf, holdsAny } from './news'
+import { patchFor, readerOf, type Sending, type Step, stepOf } from './patch'
 import { mention, setSink } from './sinks'
 import { type RowsContext, type Sink, setRows, type Unsent } from './state'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
+  if (context.hasNewDemand) setRows(context, { holders: undefined })
   if (context.rows.sinks.size === 0) return
   const steps = classes.map(of => stepOf(context, settings, earlier, of))
   const isDeciding = classes.some(of => context[of].sync.replica !== earlier[of].sync.replica)
@@ -32,11 +34,12 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   const hasLoaded = classes.some(
     of => context.rows[of].loaded !== (earlier as RowsContext & NodeState).rows?.[of].loaded,
   )
-  const isForAll = steps.some(({ hasChanged }) => hasChanged) || hasLoaded
-  if (!isForAll && named.length === 0) return
+  const peers = new Set(hasLoaded ? sinks.keys() : named)
+  if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
+  if (peers.size === 0) return
   const [sent, due, builder] = [new Map<string, NodeEffect[]>(), [] as string[], {}]
   let next = sinks
-  for (const peer of isForAll ? sinks.keys() : named) {
+  for (const peer of peers) {
     const sink = sinks.get(peer)
     if (sink?.streams === undefined || !context.outbox.contacts.get(peer)?.isSink) continue
     const effects: NodeEffect[] = []
@@ -44,11 +47,32 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (advanced === sink) continue
     next = next.with(peer, advanced, builder)
     sent.set(peer, effects)
+    if (classes.some(of => advanced.streams?.[of]?.served !== sink.streams?.[of]?.served))
+      setRows(context, { holders: undefined })
     if (isBehind(advanced)) due.push(peer)
   }
   setRows(context, { sinks: next, due })
   if (sent.size > 0) reorder(context, sent)
   if (due.some(peer => sent.get(peer)?.length)) setTimer(context, ['rows', 'send'], 0)
+}
+
+/** Most followers have none of the rows that a step changes. */
+function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<string>): void {
+  const holders =
+    context.rows.holders ??
+    [...context.rows.sinks].flatMap(([peer, { streams }]) =>
+      Object.values(streams ?? {}).flatMap(stream =>
+        (stream?.maps ?? []).map(map =>
+          holderOf(peer, readerOf(context, peer, map), stream?.mode === 'next' ? stream.served : undefined),
+        ),
+      ),
+    )
+  setRows(context, { holders })
+  for (const { of, differences } of steps)
+    for (const holder of differences.length > 0 ? holders : []) {
+      const difference = holder.map.of === of ? differences[holder.map.at] : undefined
+      if (difference !== undefined && holdsAny(holder, difference)) peers.add(holder.peer)
+    }
 }
 
 const isBehind = ({ queue, streams }: Sink): boolean =>

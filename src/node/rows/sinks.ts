@@ -80,7 +80,17 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     const maps = settings.maps.filter(map => map.of === of && names.includes(map.name) && !hasField(hidden, map.name))
     const { seen } = claims[of]
     const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
-    return { round, maps, mode, served: noFilters, base: undefined, isDue: true, needed: seen, owed, told: seen }
+    return {
+      round,
+      maps,
+      mode,
+      served: noFilters,
+      base: undefined,
+      isDue: true,
+      needed: seen,
+      owed,
+      told: seen,
+    }
   }
   // Its hashes describe the rows that it had in that round.
   const current = want?.round === round ? want : want && { ...want, held: [] }

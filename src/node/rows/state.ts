@@ -17,6 +17,7 @@ import type { RowMap, RowsSettings, Table } from './fields'
 import type { Filter } from './filter'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, Want } from './messages'
+import type { Holder } from './news'
 
 /** Filters by their ids. */
 export type Filters = ReadonlyMap<string, Filter>
@@ -123,6 +124,8 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
   readonly patches: readonly Patch[]
   readonly sinks: OrderedMap<Sink>
+  /** What the sinks hold. Undefined after that has changed, until a change of rows needs it. */
+  readonly holders: readonly Holder[] | undefined
   /** The sinks that have work left. */
   readonly due: readonly string[]
 }
@@ -154,6 +157,7 @@ export function emptyRows(): RowsState {
     asked: undefined,
     patches: [],
     sinks: orderedMap(),
+    holders: undefined,
     due: [],
   }
 }

@@ -1,0 +1,166 @@
+/**
+ * What single rows cost: a client that asks for 100 rows of a small and a large room, and a change among 500 clients with private rows.
+ * The server and each new client have their own processes, and talk over WebSockets. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
+ */
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { eventual, lwwMap } from 'meldkit'
+import { rooms } from 'meldkit/rooms'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, type RowFilter, rulesOf } from 'meldkit/store'
+import { webSocket } from 'meldkit/transport/websocket'
+import { WebSocket } from 'ws'
+
+interface Order {
+  readonly owner: string
+  readonly item: string
+  readonly cents: number
+}
+
+const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
+const schema = { orders: eventual(lwwMap<Order>()) }
+const rules = rulesOf<typeof schema, string>(schema, {
+  orders: {
+    read: ({ user, row }) => user === 'admin' || row.owner === user,
+    write: ({ user, after }) => after?.owner === user || 'Write only your own orders',
+  },
+})
+/** Each user has 100 rows. */
+const ownerOf = (row: number): string => `user${Math.floor(row / 100)}`
+const keyOf = (row: number): string => `${ownerOf(row)}/${row % 100}`
+const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1000
+
+async function serve(rows: number): Promise<void> {
+  const server = await rooms(schema, {
+    port: 0,
+    host: '127.0.0.1',
+    rules,
+    storage: () => memoryStorage(),
+    authorize: ({ credentials }) => ({ user: credentials, write: true }),
+    ...(scale > 1 && {
+      limits: { fieldBytesMax: 2 ** 32, storeBytesMax: 2 ** 32 },
+      connections: { connectionsMax: 10_000 },
+    }),
+  })
+  const room = await server.open('shop')
+  for (let from = 0; from < rows; from += 2000) {
+    const receipt = room.orders.change(orders => {
+      for (let i = from; i < from + 2000; i++)
+        orders.set(keyOf(i), { owner: ownerOf(i), item: `Ticket ${i}`, cents: i })
+    })
+    await receipt.reached('saved')
+  }
+  process.on('message', () => process.send?.(cpuMs()))
+  process.once('disconnect', () => process.exit())
+  process.send?.(server.address()?.port)
+}
+
+async function connect(port: number, credentials: string, onDemand: string[]) {
+  const meter = { bytes: 0 }
+  class Metered extends WebSocket {
+    constructor(...args: ConstructorParameters<typeof WebSocket>) {
+      super(...args)
+      this.on('message', (data: ArrayBuffer) => {
+        meter.bytes += data.byteLength
+      })
+    }
+  }
+  const peers = [webSocket(`ws://127.0.0.1:${port}/shop`, { WebSocket: Metered as never })]
+  return { store: await open(schema, { peers, credentials, onDemand, storage: memoryStorage() }), meter }
+}
+
+const filters: Record<string, RowFilter<Order>> = {
+  keys: { keys: Array.from({ length: 100 }, (_, i) => keyOf(700 + i)) },
+  prefix: { prefix: 'user7/' },
+  where: { where: { owner: 'user7' } },
+}
+
+function heapBytes(): number {
+  globalThis.gc?.()
+  return process.memoryUsage().heapUsed
+}
+
+/** A new process opens a store and waits for its rows. */
+async function load(port: number, filter: string): Promise<void> {
+  const [heap, cpu, start] = [heapBytes(), cpuMs(), performance.now()]
+  const { store, meter } = await connect(port, 'admin', ['orders'])
+  const rows = store.orders.rows(filters[filter] as RowFilter<Order>)
+  await new Promise(resolve => rows.subscribe(({ isComplete }) => isComplete && resolve(undefined)))
+  const [ms, used] = [performance.now() - start, cpuMs() - cpu]
+  if (rows.value.value.size !== 100) throw new Error('The client lacks rows.')
+  process.send?.({ 'received, B': meter.bytes, ms, 'client CPU, ms': used, 'heap, KB': (heapBytes() - heap) / 1000 })
+  await store.close()
+  process.disconnect?.()
+}
+
+const [, file = '', role, ...args] = process.argv
+const start = (...all: unknown[]): ChildProcess =>
+  fork(file, all.map(String), { execArgv: ['--expose-gc', '--max-old-space-size=8192'] })
+const answerOf = async <Answer>(child: ChildProcess): Promise<Answer> => (await once(child, 'message'))[0]
+
+async function withServer(
+  rows: number,
+  run: (port: number, cpu: () => Promise<number>) => Promise<void>,
+): Promise<void> {
+  const server = start('serve', rows)
+  await run(await answerOf(server), () => server.send('cpu') && (answerOf<number>(server) as never))
+  server.disconnect()
+}
+
+const median = (values: number[]): number => Math.round(values.sort((a, b) => a - b)[values.length >> 1] as number)
+
+async function loads(): Promise<void> {
+  const table: Record<string, object> = {}
+  for (const rows of [2000, 200_000 * scale])
+    await withServer(rows, async (port, cpu) => {
+      for (const filter of Object.keys(filters)) {
+        const runs: Record<string, number>[] = []
+        for (let round = 0; round < 5; round++) {
+          const before = await cpu()
+          runs.push({
+            ...(await answerOf<object>(start('load', port, filter))),
+            'server CPU, ms': (await cpu()) - before,
+          })
+        }
+        const names = Object.keys(runs[0] as object)
+        table[`${filter}, ${rows} rows`] = Object.fromEntries(
+          names.map(name => [name, median(runs.map(run => run[name] as number))]),
+        )
+      }
+    })
+  console.table(table)
+}
+
+/** The clients take turns, and each waits for its verdict, so the server cannot batch their changes. */
+function changes(count: number): Promise<void> {
+  return withServer(100 * count, async (port, cpu) => {
+    const clients: Awaited<ReturnType<typeof connect>>[] = []
+    for (let i = 0; i < count; i++) clients.push(await connect(port, `user${i}`, []))
+    for (const { store } of clients) await store.synced({ deadline: '5m' })
+    const total = (): number => clients.reduce((sum, { meter }) => sum + meter.bytes, 0)
+    for (const round of ['first', 'second', 'third']) {
+      await sleep(2000)
+      const [before, bytes, reached] = [await cpu(), total(), [] as number[]]
+      for (const [i, { store, meter }] of clients.entries()) {
+        const [all, own] = [total(), meter.bytes]
+        await store.orders
+          .change(orders => orders.set(`user${i}/0`, { owner: `user${i}`, item: round, cents: 1 }))
+          .reached('majority')
+        reached.push(total() - all - (meter.bytes - own))
+      }
+      const [ms, each] = [((await cpu()) - before) / count, (total() - bytes) / count]
+      console.log(
+        `${count} clients, ${round} change of each: ${ms.toFixed(2)} ms of server CPU, ${each.toFixed(0)} B sent, a median of ${median(reached)} B to others`,
+      )
+    }
+    await Promise.all(clients.map(({ store }) => store.close()))
+  })
+}
+
+if (role === 'serve') await serve(Number(args[0]))
+else if (role === 'load') await load(Number(args[0]), args[1] as string)
+else {
+  await loads()
+  await changes(500 * scale)
+}
