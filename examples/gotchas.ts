@@ -85,7 +85,7 @@ const Any = lwwRegister<null | number | { readonly at: string }>(null)
 const setAny = (value: unknown) => change(Any, replica(Any, 'alice'), any => any.set(value as null))
 assert.throws(() => setAny(NaN), { code: 'value' })
 assert.throws(() => setAny(undefined), { code: 'value' })
-assert.throws(() => setAny({ at: new Date(0) }), { code: 'value' })
+assert.throws(() => setAny({ at: new Date(Number.NaN) }), { code: 'value' })
 assert.throws(() => setAny('\ud800'), { code: 'value' })
 
 // @ts-expect-error: only causal types can be removed.

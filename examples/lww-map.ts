@@ -46,6 +46,14 @@ album.photos.change(photos => photos.set('tea', Uint8Array.of(255, 216, 255)))
 JSON.stringify(album.photos.value) // => '{"tea":{"$bytes":"_9j_"}}'
 // #endregion
 await album.close()
+
+// #region dates
+const plan = await open({ events: eventual(lwwMap<{ title: string; at: Date }>()) })
+plan.events.change(events => events.set('e1', { title: 'Tea', at: new Date('2030-05-06T16:00Z') }))
+plan.events.value.get('e1')?.at.getUTCHours() // => 16
+// #endregion
+await plan.close()
+
 const Photos = lwwMap<Uint8Array>()
 const photo = Uint8Array.of(255, 216, 255)
 const [saved] = change(Photos, replica(Photos, 'alice'), photos => photos.set('tea', photo))

@@ -52,7 +52,8 @@ async function extract(commit, folder) {
 
 /**
  * Three things may change: types may accept more than they did, the messages in reworded.json have their new text, and the
- * expressions in corrected.json have their new result. That file lists them by reason, then by example.
+ * expressions in corrected.json have their new result. That file lists them by reason, then by example. An assertion has no
+ * result, so it is listed with its replacement.
  */
 function allowChanges(commit, folder) {
   const read = name => JSON.parse(ts.sys.readFile(join(root, 'test', 'released', commit, name)) ?? '{}')
@@ -62,6 +63,7 @@ function allowChanges(commit, folder) {
     let text = readFileSync(file, 'utf8')
       .replaceAll('@ts-expect-error', '@ts-ignore')
       .replace(/^(.*?) \/\/ => (.*)/gm, (_, code, claim) => `${code} // => ${corrected[code] ?? claim}`)
+      .replace(/^assert\..*/gm, line => corrected[line] ?? line)
     for (const [before, after] of Object.entries(reworded)) text = text.replaceAll(before, () => after)
     writeFileSync(file, text)
   }

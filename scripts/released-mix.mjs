@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import { checkDates } from './released-dates.mjs'
 import { checkServers, serverEntries } from './released-servers.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
 import { checkUpdates } from './released-updates.mjs'
@@ -59,6 +60,7 @@ export async function checkMix(folder, paths) {
   await run(initialInOldClient, old)
   await run(weakThroughServer, old)
   await run(catchingUp, released)
+  await checkDates(released, current)
   // Only the first release cannot read records with new fields, and has no rooms and no rules.
   if (isFirst) await run(streamWithNewRecords, old)
   else for (const check of [checkServers, checkUpdates]) await check(released, current)

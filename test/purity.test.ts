@@ -45,6 +45,9 @@ describe('the rules can fail', () => {
   test.each([
     'f(Date.now())',
     'new Date()',
+    'new Date(text)',
+    'new Date(+year, +month)',
+    'new Date(+Date.now())',
     'const now = Date',
     'crypto.getRandomValues(b)',
     'globalThis.crypto',
@@ -82,6 +85,7 @@ describe('the rules can fail', () => {
   test.each([
     'f(a.Date, { Date: 1 })',
     'type A = Date',
+    'new Date(+time)',
     'Math.floor(Math.sqrt(2)) + Math.PI',
     'f(2n ** 64n)',
     'const f = () => { let n = 0; const m = new Map(); return [n, m] }',

@@ -2,6 +2,7 @@
  * Compares two values of a field.
  */
 
+import { isDate } from '../core/codec/date-values'
 import { valuesEqual } from '../core/codec/value'
 import type { Scalar } from '../core/collections/key'
 import type { Path } from '../replica/places'
@@ -41,6 +42,7 @@ export function differences(before: unknown, after: unknown, path: Path = []): r
 
 function entriesOf(value: unknown): ReadonlyMap<Scalar, unknown> | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || ArrayBuffer.isView(value)) return undefined
+  if (isDate(value)) return undefined
   if (Symbol.iterator in value) return new Map((value as ReadonlyMap<Scalar, unknown>).entries())
   return new Map(Object.entries(value).filter(([, part]) => typeof part !== 'function'))
 }

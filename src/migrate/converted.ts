@@ -4,6 +4,7 @@
 
 import { InvariantError, show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
+import { isDate } from '../core/codec/date-values'
 import { frozenMap } from '../core/codec/frozen-map'
 import { isPlainObject, valuesEqual } from '../core/codec/value'
 import { type AnyCrdt, type Contribution, type Scope, shownType } from '../types/contract'
@@ -153,7 +154,7 @@ function storedAs(value: unknown, before: unknown, conversion: AnyConversion | u
 
 /** Turns maps into objects and sets into arrays. Elements keep the positions that they had `before`, so a list gets few edits. */
 function plainValue(value: unknown, before: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || isDate(value)) return value
   const part = (item: unknown, key: string | number): unknown =>
     plainValue(item, isMap(before) ? before.get(key) : Object(before)[key])
   if (Array.isArray(value)) return value.map(part)

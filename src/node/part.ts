@@ -84,10 +84,11 @@ export interface MessageCodec<Message = NodeMessage> {
   write(to: BlobWriter, message: Message): void
   /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
   read(from: BlobReader, limits: Limits, kind: string | undefined): Message
-  /** Adapts a message for 4cafbd4 and 0ea9a66, before `forEarlier`. */
-  forReleased?(message: Message): Message
-  /** Adapts a message for earlier releases, which close the connection at bytes among values. Returns undefined to drop it. */
-  forEarlier?(message: Message): Message | undefined
+  /**
+   * Adapts a message for 0ea9a66 if `isLate`, else for 4cafbd4. Both close the connection at a date among values, and the latter
+   * also at bytes. Returns undefined to drop it.
+   */
+  forEarlier?(message: Message, isLate: boolean): Message | undefined
 }
 
 /** What a change of members needs from a part. A finished transfer adds its key to `voting.transferred`. */

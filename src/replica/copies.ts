@@ -8,6 +8,7 @@
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { copyBytes, isBytes } from '../core/codec/byte-values'
+import { frozenDate, isDate } from '../core/codec/date-values'
 import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 
@@ -74,6 +75,7 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
   const stored = (value: unknown): unknown => {
     if (Object(value) !== value) return value
     if (isBytes(value)) return copyBytes(value)
+    if (isDate(value)) return frozenDate(+value)
     if (Array.isArray(value)) return Object.freeze(value.map(stored))
     // After JSON, this may have been bytes or a record of the application.
     const [first = '0'] = Object.keys(value as object)

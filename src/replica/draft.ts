@@ -29,7 +29,7 @@ import { changeInScope } from './verbs'
 export type Draftable<View> = Json extends View ? View : MutableView<View>
 
 /** The mapping that {@link Draftable} applies to each member of a union. */
-export type MutableView<View> = View extends string | number | boolean | null | undefined | Uint8Array
+export type MutableView<View> = View extends string | number | boolean | null | undefined | Uint8Array | Date
   ? View
   : View extends ReadonlyMap<infer Key, infer Item>
     ? Map<Key, Draftable<Item>>

@@ -32,7 +32,7 @@ function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, del
   const writer = newWriter()
   writeDelta(type, writer, delta)
   if (writer.needsForm) return encodeWith(newWriter, writer.needsForm(type as never) as T, delta)
-  return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
+  return seal(writer.done(), fingerprintOf(type), writer.version())
 }
 
 /**

@@ -48,8 +48,8 @@ export interface DeltaJson {
   /** The type's identity on the wire, see {@link shapeOf}. */
   readonly type: string
   /**
-   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values contain bytes,
-   * which are written in base64url as `{ "$bytes": "AAEC" }`.
+   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values contain bytes
+   * or dates. Bytes are written in base64url as `{ "$bytes": "AAEC" }`, and dates as `{ "$bytes": { "date": 0 } }`.
    */
   readonly names: 0 | 1 | 2 | 3
   /** For each writer: its id, its runs of dots, and its marks as counter, hash and stamp. */
@@ -92,7 +92,7 @@ export function fromJson<T extends AnyCrdt>(type: T, json: unknown, limits: Limi
 
 function bytesIn(json: unknown): unknown {
   const refuse = (got: unknown): never => {
-    throw new DecodeError('malformed', '$.state', 'bytes as base64url', got)
+    throw new DecodeError('malformed', '$.state', 'bytes as base64url, or a date', got)
   }
   const state = withBytes(json, refuse)
   return holdsBytes(state) ? state : refuse('none')

@@ -1,7 +1,7 @@
 /** Reads the recent entries of a presence replica. */
 import { memoByIdentity } from '../core/base/memo'
 import type { ReplicaId } from '../core/clock/replica-id'
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import { type DotEntry, liveEntries } from '../types/dot-fun'
 import { firstStamp, type Presence, type PresenceState } from '../types/presence'
 import { usable } from './copies'
@@ -26,7 +26,7 @@ import { usable } from './copies'
  * presentSince(Cursors, alice, 5000).size // => 0
  * ```
  */
-export function presentSince<T extends Json>(
+export function presentSince<T extends Storable>(
   type: Presence<T>,
   version: { readonly state: PresenceState<T> },
   sinceMs: number,

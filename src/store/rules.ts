@@ -4,6 +4,7 @@
 
 import { invariant, named, show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
+import { holdsDate } from '../core/codec/json-bytes'
 import { isPlainObject, valuesEqual } from '../core/codec/value'
 import type { Actions } from '../guarantees/actions/declared'
 import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
@@ -307,6 +308,8 @@ function checkedUser(user: unknown): unknown {
     () => 'Permissions: user',
     () => checkValue(user),
   )
+  // The welcome carries the user before the release of the client is known.
+  invariant(!holdsDate(checked), 'value', () => 'Permissions: user cannot hold a Date. Use date.toISOString().')
   invariant(new TextEncoder().encode(JSON.stringify(checked)).length <= userBytesMax, 'argument', () => {
     return `Permissions: user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`
   })

@@ -128,8 +128,8 @@ export interface VersionReader {
   readonly carrierOf: (outline: string) => AnyCrdt | undefined
   /** Makes a `CarriedField` of `carried.ts`. Its type came from this reader. */
   carry(field: { readonly name: string; readonly type: AnyCrdt }, state: unknown): object
-  /** Reads the named form after its mark. */
-  readNamed(type: AnyCrdt, reader: Reader): unknown
+  /** Reads the named form after its mark. `hasDate` is true if the mark of dates stood before that one. */
+  readNamed(type: AnyCrdt, reader: Reader, hasDate: boolean): unknown
   /**
    * Finds out how to read positional bytes of a type with this identity (28 bits of its fingerprint). Without `own` they are read into a
    * carried type. Returns undefined if the identity is unknown, or does not fit `own`.

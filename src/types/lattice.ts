@@ -8,7 +8,7 @@
  */
 import { show } from '../core/base/error'
 import { checkValue } from '../core/codec/check-value'
-import { isPlainObject, type Json, recordOf, valuesEqual } from '../core/codec/value'
+import { isPlainObject, recordOf, type Storable, valuesEqual } from '../core/codec/value'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse, storedValue } from './plain'
@@ -18,7 +18,7 @@ import { refuse, storedValue } from './plain'
  *
  * @see docs/types/lattices.md
  */
-export interface Lattice<S extends Json> {
+export interface Lattice<S extends Storable> {
   readonly name: string
   readonly bottom: S
   /** Returns the least upper bound of two values. It must return `a` itself when `b` adds nothing. */
@@ -96,7 +96,7 @@ export function unionLattice<Element extends Scalar>(): Lattice<readonly Element
  * productLattice(maxLattice, minLattice).join([3, 3], [5, 5]) // => [5, 3]
  * ```
  */
-export function productLattice<A extends Json, B extends Json>(
+export function productLattice<A extends Storable, B extends Storable>(
   first: Lattice<A>,
   second: Lattice<B>,
 ): Lattice<readonly [A, B]> {
@@ -123,7 +123,7 @@ export function productLattice<A extends Json, B extends Json>(
  * lexicographicLattice(maxLattice, maxLattice).join([1, 9], [2, 0]) // => [2, 0]
  * ```
  */
-export function lexicographicLattice<A extends Json, B extends Json>(
+export function lexicographicLattice<A extends Storable, B extends Storable>(
   first: Lattice<A>,
   second: Lattice<B>,
 ): Lattice<readonly [A, B]> {
@@ -150,7 +150,7 @@ export function lexicographicLattice<A extends Json, B extends Json>(
  * recordLattice(maxLattice).join({ a: 1, b: 7 }, { b: 2 }) // => { a: 1, b: 7 }
  * ```
  */
-export function recordLattice<S extends Json>(of: Lattice<S>): Lattice<{ readonly [key: string]: S }> {
+export function recordLattice<S extends Storable>(of: Lattice<S>): Lattice<{ readonly [key: string]: S }> {
   return {
     name: `record(${of.name})`,
     bottom: {},
@@ -186,7 +186,7 @@ export interface LatticeRegisterEdit<S> {
 }
 
 /** The type that {@link latticeRegister} returns. */
-export interface LatticeRegister<S extends Json> extends Crdt<S, S, LatticeRegisterEdit<S>, 'lattice'> {}
+export interface LatticeRegister<S extends Storable> extends Crdt<S, S, LatticeRegisterEdit<S>, 'lattice'> {}
 
 /**
  * Creates a register that merges all writes with the `join` of a lattice, so its value only grows.
@@ -207,7 +207,7 @@ export interface LatticeRegister<S extends Json> extends Crdt<S, S, LatticeRegis
  *
  * @see docs/types/lattices.md
  */
-export function latticeRegister<S extends Json>(lattice: Lattice<S>): LatticeRegister<S> {
+export function latticeRegister<S extends Storable>(lattice: Lattice<S>): LatticeRegister<S> {
   const bottom = canonical(lattice.bottom)
   // A user's join may return an equal copy, or put keys in the order of arrival.
   const join = (a: S, b: S): S => {

@@ -2,7 +2,7 @@
 
 import { once } from '../core/base/memo'
 import { hasSeen } from '../core/clock/causal-context'
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import { champEntries, champGet } from '../core/collections/champ'
 import { mapView } from './champ-view'
 import type { Crdt } from './contract'
@@ -41,7 +41,7 @@ export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, 
 /**
  * Creates a map from strings to plain values in which the last `set` or `delete` of each key wins.
  *
- * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON or bytes, or `options.schema` rejects
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or `options.schema` rejects
  * it.
  *
  * @example
@@ -56,14 +56,14 @@ export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, 
  *
  * @see docs/types/lww-map.md
  */
-export function lwwMap<T extends Json>(): LwwMap<T>
+export function lwwMap<T extends Storable>(): LwwMap<T>
 export function lwwMap<T>(options: SchemaOptions<T>): LwwMap<T>
 export function lwwMap<T>(options?: SchemaOptions<T>): LwwMap<T> {
   return options === undefined ? (plainMap() as LwwMap<unknown> as LwwMap<T>) : makeMap(options)
 }
 
 /** All maps without a schema are of one type, so that schemas of stores can be compared by their types. */
-const plainMap = /* @__PURE__ */ once(() => makeMap<Json>(undefined))
+const plainMap = /* @__PURE__ */ once(() => makeMap<Storable>(undefined))
 
 function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   const rule = valueRule<T>(options?.schema)

@@ -1,7 +1,7 @@
 /** A register in which the last write wins. Timestamps only decide between concurrent writes. */
 import { type CausalContext, hasSeen } from '../core/clock/causal-context'
 import { checkValue } from '../core/codec/check-value'
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
@@ -28,7 +28,7 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
  * The value's type follows from `initial`. To narrow it, write `lwwRegister<'on' | 'off'>('off')`.
  *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
- * @throws InvariantError `value` when a value is not JSON or bytes, or `options.schema` rejects it.
+ * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
  * @example
  * ```ts
@@ -46,7 +46,7 @@ export function lwwRegister(initial: string): LwwRegister<string>
 export function lwwRegister(initial: number): LwwRegister<number>
 export function lwwRegister(initial: boolean): LwwRegister<boolean>
 export function lwwRegister(initial: Uint8Array): LwwRegister<Uint8Array>
-export function lwwRegister<T extends Json>(initial: T): LwwRegister<T>
+export function lwwRegister<T extends Storable>(initial: T): LwwRegister<T>
 export function lwwRegister<T>(initial: NoInfer<T>, options: SchemaOptions<T>): LwwRegister<T>
 export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegister<T> {
   const first = checkValue(initial)

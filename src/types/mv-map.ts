@@ -1,6 +1,6 @@
 /** A map from strings to plain values that keeps all concurrent writes of a key. */
 
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
@@ -36,7 +36,7 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
 /**
  * Creates a map that keeps all concurrent writes of a key in an array, so that your application can resolve the conflict.
  *
- * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON or bytes, or `options.schema` rejects
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or `options.schema` rejects
  * it.
  *
  * @example
@@ -51,7 +51,7 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
  *
  * @see docs/types/mv-map.md
  */
-export function mvMap<T extends Json>(): MvMap<T>
+export function mvMap<T extends Storable>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>
 export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
   const cell = registerOf<T>(options?.schema)

@@ -16,6 +16,11 @@ import type { ProductState } from './product'
 /** The name of a field that no program has. */
 export const namedMark = '\u0001'
 
+/** Stands before the fields if they hold a date. No release of 0.1 reads dates, so each waits at this unknown field. */
+export const dateField = '\u0002'
+/** That name as a key of `value-writer.ts`. */
+export const dateMark = [0x11, 2] as const
+
 /** Returns a descriptor that writes the named form, for `encode`. It is of no use for anything else. */
 export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdentity(
   (type: AnyCrdt): AnyCrdt => ({
@@ -24,8 +29,8 @@ export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdent
     version: 1,
     isOpen: true,
     write(writer, state) {
-      const start = writer.offset?.() ?? 0
       writer.beginList(1)
+      const start = writer.offset?.() ?? 0
       writer.beginTuple()
       writer.key(namedMark, undefined)
       writer.value(outlineOf(type))
@@ -35,7 +40,7 @@ export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdent
       writer.end()
       writer.end()
       // Every reader of this form also reads bytes among values.
-      writer.markBytes?.(start, [])
+      writer.markBytes?.(start, [], dateMark)
     },
   }),
 )

@@ -6,7 +6,7 @@ import { hlcTick, type Stamp, stamp } from '../core/clock/hlc'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { checkValue } from '../core/codec/check-value'
 import { frozenMap } from '../core/codec/frozen-map'
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import { countLeading } from '../core/collections/search'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'
@@ -32,7 +32,7 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
 /**
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
- * @throws InvariantError `value` when a value is not JSON or bytes.
+ * @throws InvariantError `value` when a value is not JSON, bytes or a date.
  * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted` when it
  * is in 2074 or later.
  *
@@ -49,7 +49,7 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  *
  * @see docs/types/presence.md
  */
-export function presence<T extends Json>(): Presence<T> {
+export function presence<T extends Storable>(): Presence<T> {
   const type = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
     tag: 'presence',
     view: slots,

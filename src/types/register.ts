@@ -7,7 +7,7 @@
 import { hasSeen } from '../core/clock/causal-context'
 import { compareDots } from '../core/clock/dot'
 import { checkValue } from '../core/codec/check-value'
-import type { Json } from '../core/codec/value'
+import type { Storable } from '../core/codec/value'
 import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
@@ -33,7 +33,7 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
  * The value's type follows from `initial`. To narrow it, write `register<'on' | 'off'>('off')`.
  *
  * @param initial The value before the first write. It is not stored, so all replicas must declare the same one.
- * @throws InvariantError `value` when a value is not JSON or bytes, or `options.schema` rejects it.
+ * @throws InvariantError `value` when a value is not JSON, bytes or a date, or `options.schema` rejects it.
  *
  * @example
  * ```ts
@@ -52,7 +52,7 @@ export function register(initial: string): Register<string>
 export function register(initial: number): Register<number>
 export function register(initial: boolean): Register<boolean>
 export function register(initial: Uint8Array): Register<Uint8Array>
-export function register<T extends Json>(initial: T): Register<T>
+export function register<T extends Storable>(initial: T): Register<T>
 export function register<T>(initial: NoInfer<T>, options: SchemaOptions<T>): Register<T>
 export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T> {
   const first = checkValue(initial)

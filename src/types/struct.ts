@@ -10,7 +10,7 @@ import { admitCarried, carriedIn, carryingParts, withCarried, writeIfNamed } fro
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
 import { isFieldName } from './layout'
-import { namedMark } from './named-fields'
+import { dateField, dateMark, namedMark } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
 import { fingerprintOf, shapeOf } from './shape'
 import { type ViewSource, withSource } from './view-source'
@@ -184,7 +184,7 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
         previous = name
       }
       writer.end()
-      writer.markBytes?.(start, bytesMark)
+      writer.markBytes?.(start, bytesMark, dateMark)
     },
     read: reader => reader.readRecord?.(type as never) ?? readOpen(type, reader),
   }
@@ -211,17 +211,19 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
   const carried: CarriedField[] = []
   const start = reader.offset?.() ?? 0
   let named: StructState | undefined
-  let isMarked = false
+  let mark: boolean | string = false
   let previous: string | undefined
   const readField = (): void => {
     let name = reader.key(previous)
-    if (name === namedMark && previous === undefined && schemas !== undefined) {
-      named = schemas().readNamed(record, reader) as StructState
-      return
-    }
-    if (name === bytesField && previous === undefined) {
-      isMarked = true
+    if ((name === bytesField || name === dateField) && previous === undefined) {
+      mark = name === bytesField || name
       name = reader.key(previous)
+    }
+    if (name === namedMark && previous === undefined && schemas !== undefined) {
+      named = schemas().readNamed(record, reader, mark === dateField) as StructState
+      // Bytes need no mark in that form, so theirs is refused below.
+      mark = mark === true
+      return
     }
     if (typeof name !== 'string') reader.refuse('the name of a field', name)
     const own = slots.get(name)
@@ -242,8 +244,8 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
   }
   const { length } = reader.list(() => reader.tuple(readField))
   if (named !== undefined && length > 1) reader.refuse('nothing after the named form', length)
-  if ((reader.takeBytes?.(start) ?? false) !== isMarked)
-    reader.refuse('a marker only if values contain bytes', isMarked, 'non-canonical')
+  if ((reader.takeBytes?.(start, dateField) ?? false) !== mark)
+    reader.refuse('a marker only if values contain bytes or dates', mark, 'non-canonical')
   return named ?? withCarried(record, state, carried)
 }
 

@@ -229,7 +229,7 @@ async function withLostResult<T>(shop: World, call: () => Promise<T>) {
 describe('mistakes', () => {
   const odd = actionsOf(schema)({
     slow: action(z.undefined(), async ({ edit }) => edit.revenue.increment()),
-    dated: action(z.undefined(), ({ edit }) => [edit.revenue.increment(), new Date()][1]),
+    mapped: action(z.undefined(), ({ edit }) => [edit.revenue.increment(), new Map()][1]),
     large: action(z.undefined(), ({ edit }) => [edit.revenue.increment(), 'x'.repeat(300_000)][1]),
     voted: action(z.undefined(), ({ edit }) => (edit as never as { motd: unknown }).motd),
     checked: action(
@@ -243,7 +243,7 @@ describe('mistakes', () => {
 
   test.each([
     ['slow', 'Actions must be synchronous', 1],
-    ['dated', 'The result of dated.*a Date', 0],
+    ['mapped', 'The result of mapped.*a Map', 0],
     ['large', 'at most 262144 bytes', 0],
     ['voted', 'cannot use the quorum field motd', 0],
     ['checked', 'Use a synchronous schema', 1],
@@ -265,7 +265,7 @@ describe('mistakes', () => {
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       expect(await shop.wait(calls.buy({ seat: 1 as never }))).toEqual(failure('arguments of buy are invalid. seat: '))
-      await expect(calls.buy({ seat: new Date() as never })).rejects.toThrow(/buy.*a Date/)
+      await expect(calls.buy({ seat: new Map() as never })).rejects.toThrow(/buy.*a Map/)
       await expect(calls.note('x'.repeat(300_000))).rejects.toThrow('at most 262144')
       await expect(calls.buy(A1, { otherwise: 'wait' as never })).rejects.toThrow('otherwise must be')
       await expect(calls.outcome('ann/1' as never)).rejects.toThrow('expected the operation of a call')

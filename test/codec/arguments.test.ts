@@ -80,7 +80,7 @@ const noJson: readonly (readonly [string, unknown])[] = [
   ['a hole', new Array(1)],
   ['NaN', Number.NaN],
   ['Infinity inside', [Infinity]],
-  ['a Date', new Date(0)],
+  ['an invalid Date', new Date(Number.NaN)],
   ['a bigint', 7n],
   ['a bigint inside', { a: [7n] }],
   ['a symbol', Symbol('x')],

@@ -291,10 +291,14 @@ const keys: readonly Row[] = [
 ]
 
 const values: readonly Row[] = [
-  ['an unknown tag', Note, note(13), 'malformed'],
+  ['a date that is cut', Note, note(13), 'truncated'],
+  ['a date after the last one', Note, note(13, 1, ...varint(864e13 / 128)), 'malformed'],
+  ['a date before the first one', Note, note(13, 255, ...varint(864e13 / 128 + 1)), 'malformed'],
+  ['a date without the format version that says so', Note, note(13, 0, 0), 'non-canonical'],
   ['bytes that are cut', Note, note(12, 2, 0), 'truncated'],
   ['bytes of a length beyond the message', Note, note(12, ...varint(2 ** 40)), 'truncated'],
   ['bytes without the format version that says so', Note, note(12, 1, 0), 'non-canonical'],
+  ['an unknown tag', Note, note(14), 'malformed'],
   ['the last unknown tag', Note, note(15), 'malformed'],
   ['a value that is not there', Note, note(11), 'malformed'],
   ['a value that is not there in a list', Note, note(7, 1, 11), 'malformed'],

@@ -106,6 +106,7 @@ const hostile: readonly (readonly [name: string, type: AnyCrdt, body: () => read
   ['empty records', Note, () => note(7).concat(list(fill(() => [8, 0], 2)))],
   ['no bytes as values', Note, () => note(7).concat(list(fill(() => [12, 0], 2)))],
   ['single bytes as values', Note, () => note(7).concat(list(fill(() => [12, 1, 7], 3)))],
+  ['dates', Note, () => note(7).concat(list(fill(i => [13, i % 256, 0], 3)))],
   ['nulls', Note, () => note(7).concat(list(fill(() => [0], 1)))],
   ['short texts', Note, () => note(7).concat(list(fill(i => [130, ...letters(i).slice(2)], 3)))],
   ['lists 60 deep', Note, () => note(7).concat(list(fill(() => [...times(60, 7, 1), 0], 121)))],
@@ -129,6 +130,7 @@ describe('a large hostile message', () => {
     const message = framed(type, body())
     // The format version that says so.
     if (name.includes('bytes as values')) message[1] = 2
+    if (name === 'dates') message[1] = 3
     collect()
     const before = process.memoryUsage().heapUsed
     let outcome = 'accepted'

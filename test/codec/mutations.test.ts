@@ -37,6 +37,7 @@ const loud = fc.constantFrom(
   9,
   10,
   11,
+  13,
   16,
   0x18,
   0x40,

@@ -64,7 +64,7 @@ test('a member of an earlier release is read and repaired with whole copies', ()
     step(state, event) {
       if (state.self !== 'cy' || event.kind !== 'message' || event.message.to !== 'quorum')
         return machine.step(state, event)
-      return machine.step(state, { ...event, message: quorumCodec.forReleased!(event.message as QuorumMessage) })
+      return machine.step(state, { ...event, message: quorumCodec.forEarlier!(event.message as QuorumMessage, true)! })
     },
   }))
   net.cut.add('cy')

@@ -45,7 +45,7 @@ test('with any bit flipped, they are refused or read as written', () => {
   for (const { type, bytes } of stored)
     for (let bit = 80; bit < 8 * bytes.length; bit++) {
       const body = bytes.with(bit >> 3, bytes[bit >> 3]! ^ (1 << (bit & 7))).subarray(10)
-      const damaged = seal(body, fingerprintOf(type), true)
+      const damaged = seal(body, fingerprintOf(type), 2)
       try {
         const read = decode(type, damaged)
         type.view(read.state)

@@ -130,7 +130,7 @@ describe('a next value of the wrong shape', () => {
       /^At board.todos: Expected records with a string key/,
     ],
     ['a function for a register', { note: () => 1 }, /^At note: Cannot save a function/],
-    ['a date in a register', { note: { at: new Date(0) } }, /^At note: Cannot save a Date in `at`/],
+    ['a map in a register', { note: { at: new Map() } }, /^At note: Cannot save a Map in `at`/],
     ['undefined for a register', { note: undefined }, /^At note: Cannot save undefined/],
     ['a text for a flag', { flag: 'on' }, /^At flag: Expected a boolean, got "on"/],
     ['null for a flag', { flag: null }, /^At flag: Expected a boolean, got null/],

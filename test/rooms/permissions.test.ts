@@ -49,6 +49,7 @@ describe('authorize', () => {
     [{ write: ['nothing'] }, 1],
     [{ members: true }, 1],
     [{ user: new Date(0) }, 1],
+    [{ user: { since: new Date(0) } }, 1],
     [{ user: 'x'.repeat(5000) }, 1],
     [{ until: 1_800_000_000 }, 1],
     [{ until: new Date(Number.NaN) }, 1],

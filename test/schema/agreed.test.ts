@@ -275,7 +275,7 @@ describe('formats', () => {
       epoch: 1,
       key: 'x',
     } as const
-    expect(quorumCodec.forEarlier?.({ ...ask, terms })).toEqual(ask)
+    expect(quorumCodec.forEarlier?.({ ...ask, terms }, false)).toEqual(ask)
     const written = withBlobs(to => quorumCodec.write(to, { ...ask, terms }))
     const read = (input: Uint8Array) => readBlobs(input, {}, from => quorumCodec.read(from, {}, undefined))
     expect(read(written)).toEqual({ ...ask, terms })

@@ -51,7 +51,15 @@ export function purityProblems(file: Source): string[] {
 }
 
 function globalProblem(node: ts.Node): string | undefined {
-  return ts.isIdentifier(node) && globals.has(node.text) && !isPropertyName(node) ? `no ${node.text}` : undefined
+  if (!ts.isIdentifier(node) || !globals.has(node.text) || isPropertyName(node) || isDateOfNumber(node)) return
+  return `no ${node.text}`
+}
+
+/** Whether the identifier is that of `new Date(+time)`, which reads neither the clock nor the time zone. */
+function isDateOfNumber({ parent, text }: ts.Identifier): boolean {
+  if (text !== 'Date' || !ts.isNewExpression(parent) || parent.arguments?.length !== 1) return false
+  const [time] = parent.arguments
+  return time !== undefined && ts.isPrefixUnaryExpression(time) && time.operator === ts.SyntaxKind.PlusToken
 }
 
 /** Whether the identifier names a member (`a.Date`, `{ Date: 1 }`) instead of a variable. */

@@ -209,7 +209,7 @@ describe('strong', () => {
     // @ts-expect-error: `f` runs several times, so it cannot wait
     void shop.stock.update(async n => n - 1)
     // @ts-expect-error: the result is kept with the register, so it is plain data
-    void shop.queue.change(() => new Date())
+    void shop.queue.change(() => new Map())
     // @ts-expect-error: three outcomes, and only one has a value
     void shop.stock.read().then(read => read.value)
   })

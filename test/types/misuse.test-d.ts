@@ -101,16 +101,16 @@ describe('does not compile', () => {
   })
 
   test('a register value that is no JSON', () => {
-    // @ts-expect-error a Date has no canonical form
-    lwwRegister(new Date(0))
+    // @ts-expect-error a Map has no canonical form
+    lwwRegister(new Map())
     // @ts-expect-error undefined is no JSON
     lwwRegister(undefined)
     // @ts-expect-error nor in a plain register
     register(undefined)
     // @ts-expect-error a bigint is no JSON
     mvRegister<bigint>()
-    // @ts-expect-error nor is there a Date in presence
-    presence<Date>()
+    // @ts-expect-error nor is there a Map in presence
+    presence<Map<string, string>>()
     // @ts-expect-error functions are no JSON
     mvRegister<() => void>()
     change(Note, replica(Note, 'a'), note => {

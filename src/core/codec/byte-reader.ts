@@ -22,6 +22,7 @@ import { isReplicaId, type ReplicaId, replicaIdForm } from '../clock/replica-id'
 import { countReplicas, eachReplica, getOf } from '../clock/replica-map'
 import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
+import { frozenDate } from './date-values'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type MemoryLimits, type Packer, type Reader, sizeMaxDefault } from './format'
 import { numberSize, type PartSource, readNumbers, readText } from './packed-reader'
@@ -31,7 +32,7 @@ import { type ValueReader, valueReader } from './value-reader'
 /** A reader of bytes. */
 export interface ByteReader extends Reader, Ahead {
   offset(): number
-  takeBytes(from: number): boolean
+  takeBytes<Mark = true>(from: number, forDates?: Mark): boolean | Mark
   /** Text of so many bytes. */
   utf8(size: number): string
   /** Returns the replica ids read so far, in order of first use. */
@@ -90,6 +91,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   const dotRead = { id: '' as ReplicaId, counter: 0, gone: false }
   let at = 0
   let bytesAt = -1
+  let hasDate = false
   let lastDrift = 0
   let lastStamp = 0
   let seen = emptyContext()
@@ -107,7 +109,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function valuesOf(): ValueReader {
-    values ??= valueReader({ byte, uint, float, text, bytes: copied, items, fail }, limits.depthMax ?? valueDepthMax)
+    values ??= valueReader(
+      { byte, uint, float, text, bytes: copied, date, items, fail },
+      limits.depthMax ?? valueDepthMax,
+    )
     return values
   }
 
@@ -164,6 +169,14 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     if (bytesAt < 0) bytesAt = at
     at += size
     return copyBytes(bytes.subarray(at - size, at))
+  }
+
+  function date(time: number): Date {
+    // It takes about as much memory as empty bytes, and needs a mark too.
+    copied(0)
+    hasDate = true
+    const read = frozenDate(time)
+    return +read === time ? read : fail('malformed', 'the time of a valid date', time)
   }
 
   function id(): ReplicaId {
@@ -300,6 +313,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       dotRead.id = '' as ReplicaId
       dotRead.counter = 0
       bytesAt = -1
+      hasDate = false
       lastDrift = 0
       lastStamp = 0
       seen = emptyContext()
@@ -329,10 +343,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       at++
       return true
     },
-    takeBytes(from) {
+    takeBytes(from, forDates) {
       if (bytesAt < from) return false
       bytesAt = -1
-      return true
+      return (hasDate && forDates) || true
     },
     ids: () => ids,
     at(of, counter) {

@@ -43,9 +43,9 @@ export interface ByteWriter extends Writer, Ahead {
   /** The buffer, to be used again. */
   buffer(): Uint8Array
   offset(): number
-  markBytes(from: number, mark: readonly number[]): void
-  /** Whether a value holds bytes that no mark stands for. */
-  hasBytes(): boolean
+  markBytes(from: number, mark: readonly number[], dateMark?: readonly number[]): void
+  /** Returns the format version for the envelope: 2 if a value without a mark holds bytes, and 3 with dates. */
+  version(): number
   /** Text without its length. */
   utf8(text: string): void
   /** Returns the replica ids written so far, in order of first use. */
@@ -243,8 +243,9 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
   offset() {
     return this.length
   },
-  markBytes(from, mark) {
+  markBytes(from, bytesMark, dateMark = bytesMark) {
     if (this.bytesAt < from) return
+    const mark = this.hasDate ? dateMark : bytesMark
     reserve(this, mark.length)
     this.bytes.copyWithin(from + mark.length, from, this.length)
     this.bytes.set(mark, from)
@@ -255,8 +256,8 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     if (this.bytesAt < 0) this.bytesAt = this.length
     byte(this, extended)
   },
-  hasBytes() {
-    return this.bytesAt >= 0
+  version() {
+    return this.bytesAt < 0 ? 1 : this.hasDate ? 3 : 2
   },
   ids() {
     return this.known

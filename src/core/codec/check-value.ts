@@ -2,19 +2,20 @@
  * Checks and copies a plain value once, where it enters a replica.
  *
  * Records come out with sorted keys and frozen, so that equal values are written as equal bytes and nobody who kept the
- * original can change a replica's state behind its back. Bytes cannot be frozen: see `byte-values.ts`. `undefined`, `Date`,
- * `bigint` and class instances are rejected, since JSON cannot tell them apart. A rejected value is searched a second time
- * for the error message, so that checking a valid one keeps no path.
+ * original can change a replica's state behind its back. See `byte-values.ts` and `date-values.ts` for those two.
+ * `undefined`, `bigint` and other class instances are rejected, since JSON cannot tell them apart. A rejected value
+ * is searched a second time for the error message, so that checking a valid one keeps no path.
  */
 import { InvariantError, kindOf, pathText, show } from '../base/error'
 import { isWellFormed } from '../clock/replica-id'
 import { copyBytes, isBytes } from './byte-values'
+import { frozenDate, isDate } from './date-values'
 import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
  * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain `Uint8Array`.
  *
- * @throws InvariantError `value` for anything but JSON and bytes, and for non-finite numbers, ill-formed strings, cycles, more than
+ * @throws InvariantError `value` for anything but JSON, bytes and valid dates, and for non-finite numbers, ill-formed strings, cycles, more than
  * 64 levels, or more than 2^20 arrays and objects. The message includes the path.
  *
  * @example
@@ -22,7 +23,7 @@ import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
  * import { checkValue } from 'meldkit/types'
  *
  * Object.keys(checkValue({ b: 1, a: 2 })) // => ['a', 'b']
- * checkValue({ at: new Date() }) // => throws value
+ * checkValue({ at: undefined }) // => throws value
  * ```
  */
 export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
@@ -40,7 +41,8 @@ function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
   if (typeof value === 'number' && Number.isFinite(value)) return value === 0 ? 0 : value
   if (value === null || typeof value === 'boolean' || (typeof value === 'string' && isWellFormed(value))) return value
   const isArray = Array.isArray(value)
-  if (!isArray && !isPlainObject(value)) return isBytes(value) ? copyBytes(value) : refuseValue(whole)
+  if (!isArray && !isPlainObject(value))
+    return isBytes(value) ? copyBytes(value) : isValidDate(value) ? frozenDate(+value) : refuseValue(whole)
   if (depthLeft === 0 || --whole.left < 0) refuseValue(whole)
   if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)))
   const record = value as Record<string, unknown>
@@ -51,7 +53,9 @@ function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
   )
 }
 
-/** What to use in place of what JSON cannot hold, by kind; `a Date` and the like are instances of classes. */
+const isValidDate = (value: unknown): value is Date => isDate(value) && Number.isFinite(+value)
+
+/** What to use in place of what JSON cannot hold, by kind; `a Map` and the like are instances of classes. */
 const instead: Readonly<Record<string, string>> = {
   undefined: 'Leave the field out or use null',
   'a hole of a sparse array': 'Use null',
@@ -60,7 +64,7 @@ const instead: Readonly<Record<string, string>> = {
   'a function': 'Leave it out',
   'a Map': 'Use a plain object, such as Object.fromEntries(map)',
   'a Set': 'Use an array, such as [...set]',
-  'a Date': 'Use date.toISOString()',
+  'an invalid Date': 'Use a valid Date or null',
   'a Promise': 'Await it first',
   'a View': 'Use JSON.parse(JSON.stringify(view))',
 }
@@ -83,7 +87,8 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
     } else if (typeof value === 'number') {
       if (!Number.isFinite(value)) refuse(String(value), value, 'Use a finite number or null')
     } else if (Array.isArray(value) || isPlainObject(value)) searchWithin(value as Record<string, unknown>)
-    else if (value !== null && typeof value !== 'boolean' && !isBytes(value)) refuse(kindOf(value), value)
+    else if (value !== null && typeof value !== 'boolean' && !isBytes(value) && !isValidDate(value))
+      refuse(kindOf(value).replace(/^a Date$/, 'an invalid Date'), value)
   }
 
   function searchWithin(value: Readonly<Record<string, unknown>>): void {

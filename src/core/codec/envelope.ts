@@ -10,17 +10,14 @@ import { type Limits, sizeMaxDefault } from './format'
 
 /** The letter M. */
 const magic = 0x4d
-const formatVersion = 1
-/** Of what holds bytes as values, and no mark of it: earlier releases cannot read these. */
-const bytesVersion = 2
 /** Magic, version, 4 bytes of fingerprint, 4 bytes of checksum. */
 const headerSize = 10
 
-/** Puts a body into its frame. */
-export function seal(body: Uint8Array, fingerprint: number, hasBytes = false): Uint8Array {
+/** Puts a body into its frame. The version is 2 for bytes without a mark, and 3 for dates: see `ByteWriter.version`. */
+export function seal(body: Uint8Array, fingerprint: number, version = 1): Uint8Array {
   const bytes = new Uint8Array(headerSize + body.length)
   bytes[0] = magic
-  bytes[1] = hasBytes ? bytesVersion : formatVersion
+  bytes[1] = version
   putUint32(bytes, 2, fingerprint)
   putUint32(bytes, 6, checksum(body, 0, body.length, fingerprint))
   bytes.set(body, headerSize)
@@ -40,9 +37,8 @@ export function unseal<Body>(
   if (bytes.length < headerSize)
     throw new DecodeError('truncated', bytes.length, `a header of ${headerSize} bytes`, `${bytes.length} bytes`)
   if (bytes[0] !== magic) throw new DecodeError('malformed', 0, `the magic byte ${magic}`, bytes[0])
-  const version = bytes[1]
-  if (version !== formatVersion && version !== bytesVersion)
-    throw new DecodeError('version', 1, `format version ${formatVersion} or ${bytesVersion}`, version)
+  const version = bytes[1] as number
+  if (version < 1 || version > 3) throw new DecodeError('version', 1, 'version 1 to 3', version)
   const came = uint32At(bytes, 2)
   // Of another type is only what is whole: a damaged fingerprint is damage.
   const [sum, told] = [checksum(bytes, headerSize, bytes.length, came), uint32At(bytes, 6)]
@@ -52,7 +48,7 @@ export function unseal<Body>(
     throw new DecodeError('type', 2, `data of the type ${shape} (fingerprint ${fingerprint})`, came)
   return lend(bytes, headerSize, bytes.length, limits, [], reader => {
     const body = readBody(reader)
-    if (reader.takeBytes(0) !== (version === bytesVersion))
+    if (+reader.takeBytes(0, 2) !== version - 1)
       throw new DecodeError('non-canonical', 1, 'the format version that matches the body', version)
     if (reader.offset() < bytes.length)
       throw new DecodeError('malformed', reader.offset(), 'the end', `${bytes.length - reader.offset()} more bytes`)

@@ -47,8 +47,11 @@ export interface Writer {
   tuple(write: () => void): void
   /** Returns the number of bytes written. Only byte writers have this method. */
   offset?(): number
-  /** Inserts `mark` at offset `from` if a later value contains a `Uint8Array` and is not marked yet. */
-  markBytes?(from: number, mark: readonly number[]): void
+  /**
+   * Inserts `mark` at offset `from` if a later value contains a `Uint8Array` or `Date` and is not marked yet.
+   * Once a `Date` has been written, it inserts `dateMark` instead.
+   */
+  markBytes?(from: number, mark: readonly number[], dateMark?: readonly number[]): void
   /** Announces row marks. Meldkit 0.1 may not read them, so they count as bytes do for `markBytes`. @internal */
   extension?(): void
   /** Starts a list without a callback. Close it with `end`, like a tuple from `beginTuple`. */
@@ -115,8 +118,11 @@ export interface Reader {
   tuple<Whole>(read: () => Whole): Whole
   /** Returns the number of bytes read. Only byte readers have this method. */
   offset?(): number
-  /** Returns true if an unmarked value after offset `from` contains a `Uint8Array`. The value then counts as marked. */
-  takeBytes?(from: number): boolean
+  /**
+   * Returns true if an unmarked value after offset `from` contains a `Uint8Array` or `Date`, and counts it as marked.
+   * Once a `Date` has been read, it returns `forDates` in place of true.
+   */
+  takeBytes?<Mark = true>(from: number, forDates?: Mark): boolean | Mark
   /** Reads what `Writer.extension` wrote; returns false if a dot store comes instead. @internal */
   extension?(): boolean
   /** Reads the entries of a dot store in strictly ascending order. `read` builds each entry, and reads the payload of a live dot. */

@@ -1,24 +1,33 @@
 /**
  * Canonical JSON of values that hold bytes: these stand as `{ "$bytes": "AAEC" }`.
  *
+ * A date stands as `{ "$bytes": { "date": 0 } }`. A key of its own would change the meaning of stored records that have it.
+ *
  * A record of the application that looks like that gets one more `$`, so that neither is taken for the other. Left out: JSON
  * without bytes, in which every record is what it seems to be.
  */
 import { fromBase64Url } from './base64url'
 import { isBytes, jsonOfBytes } from './byte-values'
+import { frozenDate, isDate } from './date-values'
 import { recordOf } from './value'
 
 /** The only key of a record that stands for bytes, or for a record that looks like it. */
 const mark = /^\$+bytes$/
 
-/** Whether a value holds bytes. */
+/** Returns true if a value holds bytes or a date, which JSON lacks. */
 export function holdsBytes(of: unknown): boolean {
   if (typeof of !== 'object' || of === null) return false
-  return Array.isArray(of) ? of.some(holdsBytes) : isBytes(of) || Object.values(of).some(holdsBytes)
+  return Array.isArray(of) ? of.some(holdsBytes) : isBytes(of) || isDate(of) || Object.values(of).some(holdsBytes)
+}
+
+/** Returns true if a value holds a date. */
+export function holdsDate(of: unknown): boolean {
+  return typeof of === 'object' && of !== null && !isBytes(of) && (isDate(of) || Object.values(of).some(holdsDate))
 }
 
 /** The JSON of what holds bytes. */
 export function withoutBytes(of: unknown): unknown {
+  if (isDate(of)) return { $bytes: { date: +of } }
   return isBytes(of) ? jsonOfBytes(of) : mapped(of, withoutBytes, key => `$${key}`)
 }
 
@@ -26,12 +35,18 @@ export function withoutBytes(of: unknown): unknown {
 export function withBytes(json: unknown, fail: (got: unknown) => never): unknown {
   const of = json as { readonly $bytes?: unknown }
   return isMarked(json) && Object.hasOwn(of, '$bytes')
-    ? (typeof of.$bytes === 'string' && fromBase64Url(of.$bytes)) || fail(of.$bytes)
+    ? (typeof of.$bytes === 'string' ? fromBase64Url(of.$bytes) : dateIn(Object(of.$bytes))) || fail(of.$bytes)
     : mapped(
         json,
         part => withBytes(part, fail),
         key => key.slice(1),
       )
+}
+
+function dateIn({ date: time, ...rest }: { readonly date?: number }): Date | undefined {
+  const date = typeof time === 'number' && Object.keys(rest).length === 0 ? frozenDate(time) : undefined
+  // A fraction or a time out of range gives another time.
+  return date?.getTime() === time ? date : undefined
 }
 
 function mapped(of: unknown, map: (part: unknown) => unknown, rename: (key: string) => string): unknown {

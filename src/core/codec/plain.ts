@@ -2,12 +2,13 @@
  * Views as plain JSON with one form for equal content, so that two views can be compared, shown, and written to a history.
  */
 import { copyBytes, isBytes } from './byte-values'
+import { isDate } from './date-values'
 import { recordOf } from './value'
 
 /**
  * Converts a view to plain, sorted JSON, for example to compare it in a test.
  *
- * Maps with string keys become objects, other maps become arrays of pairs, and sets become arrays. Bytes stay bytes. Native and
+ * Maps with string keys become objects, other maps become arrays of pairs, and sets become arrays. Bytes and dates stay. Native and
  * replicated maps are both accepted.
  *
  * @example
@@ -21,6 +22,7 @@ export function plainOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(plainOf)
   if (isBytes(value)) return copyBytes(value)
+  if (isDate(value)) return value
   if (isMap(value)) return ofEntries(Array.from(value, ([key, item]) => [plainOf(key), plainOf(item)] as const))
   if (isSet(value)) return Array.from(value, plainOf).sort(byText)
   if ('toJSON' in value && typeof value.toJSON === 'function') return plainOf(value.toJSON())

@@ -2,7 +2,7 @@
  * Reads plain values and keys from bytes: the tags of `byte-writer.ts`, in their shortest forms only, nested no deeper than allowed.
  */
 import { compareKeys, type Scalar } from '../collections/key'
-import { longMin, mediumMin, sharedPrefix, shortMin } from './byte-format'
+import { longMin, mediumMin, sharedPrefix, shortMin, unzigzag } from './byte-format'
 import type { DecodeCode } from './decode-error'
 import { sharedPrefixMax } from './format'
 import { recordOf } from './value'
@@ -16,6 +16,8 @@ export interface ByteSource {
   text(size: number): string
   /** A copy of so many bytes. */
   bytes(size: number): Uint8Array
+  /** The date at a time in milliseconds. */
+  date(time: number): Date
   /** A count, and so many items. */
   items<Item>(read: (index: number) => Item): Item[]
   fail(code: DecodeCode, expected: string, got: unknown): never
@@ -29,7 +31,7 @@ export interface ValueReader {
 
 /** Makes a reader of values that nest at most `depthMax` levels deep. */
 export function valueReader(source: ByteSource, depthMax: number): ValueReader {
-  const { byte, uint, float, text, bytes, items } = source
+  const { byte, uint, float, text, bytes, date, items } = source
   // Its type is said, so that what follows a call of it is known not to be reached.
   const fail: ByteSource['fail'] = source.fail
   let depth = 0
@@ -79,6 +81,8 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
         return nested(record)
       case 12:
         return bytes(uint())
+      case 13:
+        return date(byte() + 256 * unzigzag(uint()))
       default:
         return fail('malformed', 'the tag of a value', tag)
     }

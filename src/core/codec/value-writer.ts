@@ -1,15 +1,18 @@
 /**
  * Writes plain values, keys and text as bytes into a buffer that grows.
  */
-import { longMin, mediumMin, sharedPrefix, shortMin } from './byte-format'
+import { longMin, mediumMin, sharedPrefix, shortMin, zigzag } from './byte-format'
+import { isDate } from './date-values'
 import type { Json } from './value'
 
 /** Where bytes go: the first `length` of a buffer are written. */
 export interface ByteOutput {
   bytes: Uint8Array
   length: number
-  /** Where the first value begins that is bytes and that no mark stands for; -1 for none. */
+  /** Where the first value begins that is bytes or a date and that no mark stands for; -1 for none. */
   bytesAt: number
+  /** True once a date is written. From then on, each mark is that of dates. */
+  hasDate?: true
 }
 
 /** Makes room for so many bytes more. */
@@ -111,7 +114,8 @@ function longLength(text: string): number {
 
 /**
  * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 list, 8 record, 9 integer in 2 bytes, 10
- * in 3 bytes, 11 none where there may be none, 12 bytes, 16 + n small integer, 128 + n short text.
+ * in 3 bytes, 11 none where there may be none, 12 bytes, 13 date, 16 + n small integer,
+ * 128 + n short text.
  */
 export function writeValue(to: ByteOutput, of: unknown): void {
   if (of === null) byte(to, 0)
@@ -142,6 +146,16 @@ export function writeValue(to: ByteOutput, of: unknown): void {
   } else {
     const record = of as Record<string, Json>
     const keys = Object.keys(record).sort()
+    // A date has no keys, so most records skip the slower check.
+    if (keys.length === 0 && isDate(of)) {
+      if (to.bytesAt < 0) to.bytesAt = to.length
+      to.hasDate = true
+      byte(to, 13)
+      // Split, because twice the largest time is no safe integer.
+      byte(to, +of)
+      uint(to, zigzag(Math.floor(+of / 256)))
+      return
+    }
     byte(to, 8)
     uint(to, keys.length)
     keys.forEach((name, i) => {

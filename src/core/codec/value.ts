@@ -1,10 +1,14 @@
 /**
- * Plain values that registers hold, JSON and `Uint8Array`: their type, limits and equality. `check-value.ts` validates them.
+ * Plain values that registers hold, JSON, bytes and dates: their types, limits and equality. `check-value.ts` validates them.
  */
 import { isBytes, sameBytes } from './byte-values'
+import { isDate } from './date-values'
 
-/** A value that a register can hold: JSON, with `Uint8Array` allowed at any depth. */
+/** JSON, with `Uint8Array` allowed at any depth. `Storable` from `meldkit/rows` also allows `Date`. */
 export type Json = string | number | boolean | null | Uint8Array | readonly Json[] | { readonly [key: string]: Json }
+
+/** A value that a register can hold: JSON, with `Uint8Array` and `Date` allowed at any depth. */
+export type Storable = Json | Date | readonly Storable[] | { readonly [key: string]: Storable }
 
 /** How deep values may nest. */
 export const valueDepthMax = 64
@@ -33,8 +37,10 @@ export function valuesEqual(known: unknown, other: unknown): boolean {
       Array.isArray(other) && known.length === other.length && known.every((item, i) => valuesEqual(item, other[i]))
     )
   if (known instanceof Uint8Array) return isBytes(other) && sameBytes(known, other)
-  if (Array.isArray(other) || !isPlainObject(other)) return false
   const keys = Object.keys(known)
+  // A date has no keys, so most records skip the slower check.
+  if (keys.length === 0 && isDate(known)) return isDate(other) && +known === +other
+  if (Array.isArray(other) || !isPlainObject(other)) return false
   return (
     keys.length === Object.keys(other as object).length &&
     keys.every(

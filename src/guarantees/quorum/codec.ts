@@ -182,14 +182,12 @@ export type QuorumMessage =
 export const quorumCodec: MessageCodec<QuorumMessage> = {
   write: writeQuorum,
   read: readQuorum,
-  forReleased(message) {
-    if (message.kind !== 'read' && message.kind !== 'repair') return message
+  forEarlier(message, isLate) {
+    if ('copy' in message && message.copy[0] === 0 && (!isLate || message.copy[1] === 0)) return undefined
+    if (message.kind !== 'read' && message.kind !== 'repair')
+      return !isLate && 'terms' in message ? { ...message, terms: undefined } : message
     // The answer shows the sender of a repair that this member needs whole copies.
     const { to, name, epoch, key, terms } = message
-    return { to, kind: 'read', name, epoch, key, terms }
-  },
-  forEarlier(message) {
-    if ('copy' in message && message.copy[0] === 0) return undefined
-    return 'terms' in message ? { ...message, terms: undefined } : message
+    return { to, kind: 'read', name, epoch, key, terms: isLate ? terms : undefined }
   },
 }

@@ -9,10 +9,11 @@ import type { OperationId } from '../../core/base/operation-id'
 import { highestOf } from '../../core/clock/causal-context'
 import type { Dot } from '../../core/clock/dot'
 import type { ReplicaId } from '../../core/clock/replica-id'
+import { concatBytes } from '../../core/codec/byte-values'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isWhole } from '../../core/codec/envelope'
 import type { Limits } from '../../core/codec/format'
-import { holdsBytes } from '../../core/codec/json-bytes'
+import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
 import type { Json } from '../../core/codec/value'
 import { readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
 import {
@@ -105,11 +106,8 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
         writeText(to, version.writer)
         to.head.value(value)
       })
-      if (!holdsBytes(value)) return bytes
-      // A 0 in front says so: see `MessageCodec.forEarlier`.
-      const marked = new Uint8Array(1 + bytes.length)
-      marked.set(bytes, 1)
-      return marked
+      const zeros = zerosFor(value)
+      return zeros === 0 ? bytes : concatBytes([new Uint8Array(zeros), bytes])
     }),
     decode(bytes, limits = {}) {
       if (isWhole(bytes)) throw new DecodeError('type', 0, 'a register', 'another type')
@@ -118,12 +116,16 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
   }
 }
 
+/** A 0 in front announces bytes, and two announce a date: see `MessageCodec.forEarlier`. */
+const zerosFor = (value: unknown): number => (holdsBytes(value) ? (holdsDate(value) ? 2 : 1) : 0)
+
 function decodeTagged(bytes: Uint8Array, limits: Limits): Tagged {
-  return readBlobs(bytes[0] === 0 ? bytes.subarray(1) : bytes, limits, from => {
+  const zeros = bytes[0] === 0 ? (bytes[1] === 0 ? 2 : 1) : 0
+  return readBlobs(zeros === 0 ? bytes : bytes.subarray(zeros), limits, from => {
     const version = { seq: from.head.uint(), writer: readText(from) }
     if (!isLargerTag(version, firstTag)) from.head.refuse('the version of a write', version.seq)
     const value = from.head.value() as Json
-    if (holdsBytes(value) !== (bytes[0] === 0)) from.head.refuse('a 0 in front of bytes only', bytes[0])
+    if (zerosFor(value) !== zeros) from.head.refuse('zeros in front of bytes and dates only', zeros)
     return { version, value }
   })
 }

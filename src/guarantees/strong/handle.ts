@@ -6,7 +6,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
 import { checkValue } from '../../core/codec/check-value'
-import type { Json } from '../../core/codec/value'
+import type { Json, Storable } from '../../core/codec/value'
 import type { NodeReply } from '../../node/node-event'
 import { askMembers } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
@@ -96,7 +96,7 @@ export interface StrongHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
    * claim.kind === 'ok' && claim.value // => true
    * ```
    */
-  readonly change: <R extends RecipeResult>(
+  readonly change: <R extends RecipeResult | Storable>(
     recipe: (edit: Edit<T>, value: Value<T>) => R,
     options?: AskOptions,
   ) => Promise<Outcome<R>>
@@ -221,7 +221,7 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
   return {
     read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
     readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
-    async change<R extends RecipeResult>(
+    async change<R extends RecipeResult | Storable>(
       recipe: (edit: Edit<T>, value: Value<T>) => R,
       options?: AskOptions,
     ): Promise<Outcome<R>> {

@@ -2,7 +2,7 @@
  * The messages of strong data as bytes. Those about maps and sets have no protocol number, so earlier releases skip them.
  */
 
-import { holdsBytes } from '../../core/codec/json-bytes'
+import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
 import type { AskName } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
@@ -26,7 +26,7 @@ import { namesMax, type RegisterValue } from './register-value'
 export const strongCodec: MessageCodec<StrongMessage> = {
   write: writeStrong,
   read: (from, _, kind) => readStrong(from, kind as StrongMessage['kind'] | undefined),
-  forEarlier: message => (holdsBytes(stateIn(message)) ? undefined : message),
+  forEarlier: (message, isLate) => ((isLate ? holdsDate : holdsBytes)(stateIn(message)) ? undefined : message),
 }
 
 /** What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all releases read them. */

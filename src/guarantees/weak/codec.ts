@@ -9,7 +9,7 @@ import { stampMax } from '../../core/clock/hlc'
 import { type ByteReader, byteReader } from '../../core/codec/byte-reader'
 import { byteWriter } from '../../core/codec/byte-writer'
 import type { Limits } from '../../core/codec/format'
-import { holdsBytes } from '../../core/codec/json-bytes'
+import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
 import type { Json } from '../../core/codec/value'
 import type { MessageCodec } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
@@ -95,11 +95,12 @@ function readTiming(from: BlobReader): FieldTiming {
 export const weakCodec: MessageCodec<WeakMessage> = {
   write: writeWeak,
   read: readWeak,
-  forEarlier(message) {
-    if (!holdsBytes(message.news)) return message
+  forEarlier(message, isLate) {
+    const isUnreadable = isLate ? holdsDate : holdsBytes
+    if (!isUnreadable(message.news)) return message
     const news = message.news.map(({ datum, slots }) => ({
       datum,
-      slots: slots.filter(({ content }) => !holdsBytes(content)),
+      slots: slots.filter(({ content }) => !isUnreadable(content)),
     }))
     return { ...message, news }
   },

@@ -3,6 +3,7 @@
  * they were made twice. Records are told with sorted keys.
  */
 import { isBytes, jsonOfBytes } from '../../core/codec/byte-values'
+import { isDate } from '../../core/codec/date-values'
 
 /** The canonical JSON of a plain value; `undefined`, which JSON has no word for, is told as such. */
 export function valueText(value: unknown): string {
@@ -18,6 +19,8 @@ function sorted(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(sorted)
   if (isBytes(value)) return jsonOfBytes(value)
+  // As text, which is also how a written history has it.
+  if (isDate(value)) return value
   const record = value as Readonly<Record<string, unknown>>
   // A list of pairs: a record would put keys that look like numbers first and could not hold `__proto__`.
   const pairs = Object.keys(record)

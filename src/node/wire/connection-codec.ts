@@ -137,10 +137,7 @@ class StatefulCodec implements ConnectionCodec {
         return encodeChanges(of(this.#sent, to), to, sync, sync.to, this.last)
       if (sync.kind === 'ack') return encodeAck(of(this.#sent, to), to, sync)
     }
-    if (this.tables === undefined) {
-      const encode = this.isShort ? encodeMessage : encodeForEarlier
-      return encode(this.codecs(message.to)?.forReleased?.(message) ?? message, this.codecs)
-    }
+    if (this.tables === undefined) return encodeForEarlier(message, this.codecs, this.isShort)
     const bytes = encodeMessage(message, this.codecs)
     if ('sync' in message) {
       const { to, sync } = message

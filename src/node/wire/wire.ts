@@ -81,16 +81,19 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
   codec.write(to, message)
 }
 
-/** The same for a peer of an earlier release. Deltas say by themselves that they need a newer program (`types/struct.ts`). */
-export function encodeForEarlier(message: NodeMessage, codecs: Codecs): Uint8Array {
+/**
+ * The same for a peer of an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas say by themselves that they need a newer
+ * program (`types/struct.ts`).
+ */
+export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: boolean): Uint8Array {
   // They do not split fragments: the first piece stands for the whole.
-  if ('sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
+  if (!isLate && 'sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
     const { session, to, upTo, number, isLast, head, whole: bytes } = message.sync
     const sync = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes } as const
     return encodeMessage({ to: message.to, sync }, codecs)
   }
   const adapt = codecs(message.to)?.forEarlier
-  const adapted = adapt === undefined ? message : adapt(message)
+  const adapted = adapt === undefined ? message : adapt(message, isLate)
   return adapted === undefined ? skipped : encodeMessage(adapted, codecs)
 }
 

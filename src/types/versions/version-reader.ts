@@ -8,7 +8,7 @@ import { hashKey } from '../../core/collections/key'
 import { admitCarried, type CarriedField, compareFields, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'
 import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../layout'
-import { namedMark } from '../named-fields'
+import { dateField, namedMark } from '../named-fields'
 import { declaredField, readOpen, refuseUnknown, type StructState } from '../struct'
 
 /**
@@ -22,14 +22,15 @@ export function schemasWith(layouts: readonly Layout[], translator: () => Transl
   const versions: VersionReader = {
     carrierOf: outline => translator().carrierOf(outline),
     carry: (field, state) => translator().carry(field, state),
-    readNamed: (type, reader) => readNamed(type, reader, translator, isStrict),
+    readNamed: (type, reader, hasDate) => readNamed(type, reader, hasDate, translator, isStrict),
     fieldReader: (own, identity) => translator().fieldReader(layouts, own, identity),
     typeReader(own, fingerprint) {
       const read = (reader: Reader): unknown => {
         if (outlineOf(own) === recordOutline) return readOpen(own, reader)
-        if (reader.uint() !== 1 || reader.key(undefined) !== namedMark)
-          refuseType(reader, 'the data', own, recordOutline)
-        return versions.readNamed(own, reader)
+        const first = reader.uint() === 1 && reader.key(undefined)
+        const hasDate = first === dateField
+        if ((hasDate ? reader.key(undefined) : first) !== namedMark) refuseType(reader, 'the data', own, recordOutline)
+        return versions.readNamed(own, reader, hasDate)
       }
       return fingerprint === hashKey(recordOutline, 0) >>> 0 ? { read } : versions.fieldReader(own, fingerprint >>> 4)
     },
@@ -53,7 +54,13 @@ interface Introduced {
 /** What was read by position is saved by name, and there the declared records around it were not counted. */
 const namedDepthMax = 2 * recordDepthMax
 
-function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, isStrict: boolean): unknown {
+function readNamed(
+  root: AnyCrdt,
+  reader: Reader,
+  hasDate: boolean,
+  translator: () => Translator,
+  isStrict: boolean,
+): unknown {
   const start = reader.offset?.() ?? 0
   const introduced: Introduced[] = []
   let depth = 0
@@ -98,7 +105,9 @@ function readNamed(root: AnyCrdt, reader: Reader, translator: () => Translator, 
   reader.readRecord = readRecord
   const state: unknown = root.read(reader)
   reader.readRecord = undefined
-  reader.takeBytes?.(start)
+  // Bytes need no mark in this form.
+  if ((reader.takeBytes?.(start, dateField) === dateField) !== hasDate)
+    reader.refuse('a marker only if values contain dates', hasDate, 'non-canonical')
   return state
 }
 

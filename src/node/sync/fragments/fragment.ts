@@ -123,7 +123,7 @@ export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
   const writer = quickWriter()
   type.write(writer, state)
   if (writer.needsForm) return encodeState(namedForm(type), state)
-  return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
+  return seal(writer.done(), fingerprintOf(type), writer.version())
 }
 
 /** What `encodeState` wrote of a version that has seen `seen`, and the dots that it removes ahead of them. Throws as `decode`. */

@@ -72,7 +72,7 @@ export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly Aske
     writer.uint(holds.kind === 'children' ? 1 : 0)
     writeHeld(writer, holds)
   })
-  return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
+  return seal(writer.done(), fingerprintOf(type), writer.version())
 }
 
 /** What is asked, and whether it is the first that the asker asks. */
@@ -114,6 +114,8 @@ const kinds = ['want', 'children', 'all', 'changes', 'unknown'] as const
  * for a place that only a newer program knows.
  */
 const bytesMark = [1, 7, 0, 0] as const
+/** The same for dates, which no release of 0.1 reads. */
+const dateMark = [1, 7, 0, 1] as const
 
 /** Writes an answer range by range, so that it can be ended when it is long enough. */
 export interface AnswerWriter {
@@ -151,14 +153,14 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
       if (holds.kind === 'changes')
         writer.list(holds.lacks, (at, i) => writer.after((holds.lacks[i - 1] ?? -1) + 1, at))
       if (holds.kind === 'all' || holds.kind === 'changes') formOf(place.type, isNamed).write(writer, holds.state)
-      if (!isNamed) writer.markBytes(start, bytesMark)
+      if (!isNamed) writer.markBytes(start, bytesMark, dateMark)
     },
     end(done) {
       // The asker could not read carried fields. It gives up if nothing is answered.
       if (writer.needsForm) return answerWriter(type, print, ahead).end(0)
       writer.uint(0)
       writer.uint(done)
-      return seal(writer.done(), fingerprintOf(type), writer.hasBytes())
+      return seal(writer.done(), fingerprintOf(type), writer.version())
     },
   }
 }
@@ -180,15 +182,15 @@ export function decodeAnswer(
     const print = readPrint(reader)
     const ahead = readContext(reader)
     const ranges: AnsweredRange[] = []
-    let isMarked = false
+    let mark = 0
     while (reader.uint() > 0) {
       const start = reader.offset()
       const range = readAnswered(type, reader, isNamed)
-      if (range === undefined) isMarked = true
+      if (typeof range === 'number') mark = range
       else {
-        if (!isNamed && reader.takeBytes(start) !== isMarked)
-          reader.refuse('a mark before bytes, and only there', isMarked)
-        isMarked = false
+        if (!isNamed && +reader.takeBytes(start, 2) !== mark)
+          reader.refuse('a mark before bytes and dates, and only there', mark)
+        mark = 0
         ranges.push(range)
       }
     }
@@ -196,15 +198,15 @@ export function decodeAnswer(
   })
 }
 
-/** Undefined for the mark of bytes. */
-function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): AnsweredRange | undefined {
+/** Returns 1 for the mark of bytes, and 2 for that of dates. */
+function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): AnsweredRange | number {
   const {
     names,
     number,
     outline,
     place = carriedPlace(type, reader, names, outline),
   } = readPlace(placesOf(type), reader, isNamed)
-  if (names.length === 0 && number === 0) return undefined
+  if (names.length === 0 && (number === 0 || number === 1)) return number + 1
   if (place === undefined)
     return reader.refuse('known fields (the peer is newer: upgrade this application)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
