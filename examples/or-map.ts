@@ -8,6 +8,17 @@ const Todo = struct({ title: lwwRegister(''), done: lwwRegister(false) })
 const store = await open({ todos: eventual(orMap(Todo, { onConflict: 'keep' })) })
 store.todos.change(todos => todos.at('t1').title.set('tea'))
 store.todos.value.get('t1') // => { done: false, title: 'tea' }
+
+// #endregion
+
+// #region set
+import { setRow } from 'meldkit/rows'
+
+store.todos.change(todos => {
+  setRow(todos, 't1', { done: true })
+  setRow(todos, 't2', { title: 'jam', done: false })
+})
+store.todos.value // => { t1: { done: true, title: 'tea' }, t2: { done: false, title: 'jam' } }
 // #endregion
 await store.close()
 

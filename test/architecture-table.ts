@@ -99,6 +99,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   initial: { holds: 'the initial content of fields', mayImport: toDeclarations },
   migrate: { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
+  rows: { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'initial'] },
   planner: { holds: 'predictions and advice', mayImport: toDeclarations },
   node: {
     holds: 'the kernel, replicated data, the wire format',
@@ -219,7 +220,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
-    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'store', 'telemetry'].map(name => [
+    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'rows', 'store', 'telemetry'].map(name => [
       `${name}/index.ts`,
       folders[name]?.mayImport ?? [],
     ]),

@@ -58,14 +58,14 @@ export function importHints({ key }: ReconcileOptions = {}): ReconcileHints {
   return { ...(key !== undefined && { key }), restoreBytes }
 }
 
-/** Reconciles within a change. */
+/** Reconciles within a change. `path` leads to the scope, for error messages. */
 export function reconcileIn(
   type: AnyCrdt,
   scope: Scope<unknown>,
   next: unknown,
   { key, ...hints }: ReconcileHints,
+  path: (string | number)[] = [],
 ): void {
-  const path: (string | number)[] = []
   // Arrays in which no field is named have no keys, and are refused.
   const read = (item: unknown): unknown =>
     typeof key === 'function'

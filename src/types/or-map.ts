@@ -32,7 +32,10 @@ import {
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
 
 /** The mutators of an `orMap`. */
-export interface OrMapEdit<ChildEdit> {
+// biome-ignore lint/suspicious/noExplicitAny: without a second argument, it must fit the mutators of any such map
+export interface OrMapEdit<ChildEdit, Child = any> {
+  /** The type of the rows, for `setRow`. It exists only in the types. */
+  readonly '~row'?: Child
   /** Returns the mutators of the child under `key`. The first edit creates the key. */
   at(key: string): ChildEdit
   /** Creates the key with an empty child if it is absent. Counts as an edit of the key even if it exists. */
@@ -51,7 +54,10 @@ export interface OrMapEdit<ChildEdit> {
 
 /** The type that {@link orMap} returns. */
 export interface OrMap<Child extends AnyCausalCrdt>
-  extends Crdt<OrMapState, ReadonlyMap<string, Value<Child>>, OrMapEdit<Edit<Child>>, 'causal'> {}
+  extends Crdt<OrMapState, ReadonlyMap<string, Value<Child>>, OrMapEdit<Edit<Child>, Child>, 'causal'> {}
+
+/** The hidden second argument of `at`, with which `setRow` reaches the type and scope of a row. */
+export type RowVisitor = (child: AnyCausalCrdt, scope: Scope<unknown>) => unknown
 
 // Unlike in Almeida, Shoker & Baquero (JPDC 2018), keys have their own presence dots, and counters are removed through baselines.
 /**
@@ -84,11 +90,15 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOp
     value: state => child.view(state[1]) as Value<Child>,
   })
 
-  const edit = (scope: Scope<OrMapState<Slot>>): OrMapEdit<Edit<Child>> => {
+  const edit = (scope: Scope<OrMapState<Slot>>): OrMapEdit<Edit<Child>, Child> => {
     const at = (key: string): Scope<Slot> => keyScope(scope, slot, checkKey(key))
     const remove = (key: string): void => removeRow(at(key), slot)
     return withSize(() => view(scope.read()).size, {
-      at: key => child.edit(childAt(at(key), slot)) as Edit<Child>,
+      at(key, visit?: RowVisitor) {
+        const row = childAt(at(key), slot)
+        // `keys.map(rows.at)` passes an index.
+        return (typeof visit === 'function' ? visit(child, row) : child.edit(row)) as Edit<Child>
+      },
       create: key => createRow(at(key), slot),
       delete: remove,
       remove,
