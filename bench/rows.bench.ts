@@ -12,7 +12,7 @@ import { open, type RowFilter, rulesOf } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
 
-interface Order {
+type Order = {
   readonly owner: string
   readonly item: string
   readonly cents: number

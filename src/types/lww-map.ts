@@ -2,7 +2,7 @@
 
 import { once } from '../core/base/memo'
 import { hasSeen } from '../core/clock/causal-context'
-import type { Storable } from '../core/codec/value'
+import type { Json, Storable } from '../core/codec/value'
 import { champEntries, champGet } from '../core/collections/champ'
 import { mapView } from './champ-view'
 import type { Crdt } from './contract'
@@ -56,7 +56,7 @@ export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, 
  *
  * @see docs/types/lww-map.md
  */
-export function lwwMap<T extends Storable>(): LwwMap<T>
+export function lwwMap<T extends Storable = Json>(): LwwMap<T>
 export function lwwMap<T>(options: SchemaOptions<T>): LwwMap<T>
 export function lwwMap<T>(options?: SchemaOptions<T>): LwwMap<T> {
   return options === undefined ? (plainMap() as LwwMap<unknown> as LwwMap<T>) : makeMap(options)

@@ -1,6 +1,6 @@
 /** A map from strings to plain values that keeps all concurrent writes of a key. */
 
-import type { Storable } from '../core/codec/value'
+import type { Json, Storable } from '../core/codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
@@ -51,7 +51,7 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
  *
  * @see docs/types/mv-map.md
  */
-export function mvMap<T extends Storable>(): MvMap<T>
+export function mvMap<T extends Storable = Json>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>
 export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
   const cell = registerOf<T>(options?.schema)

@@ -2,7 +2,7 @@
  * A register that keeps every concurrent write, so that the application decides.
  */
 import { memoByIdentity } from '../core/base/memo'
-import type { Storable } from '../core/codec/value'
+import type { Json, Storable } from '../core/codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
@@ -38,7 +38,7 @@ export interface MvRegister<T> extends Crdt<MvRegisterState<T>, readonly T[], Mv
  *
  * @see docs/types/mv-register.md
  */
-export function mvRegister<T extends Storable>(): MvRegister<T>
+export function mvRegister<T extends Storable = Json>(): MvRegister<T>
 export function mvRegister<T>(options: SchemaOptions<T>): MvRegister<T>
 export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
   const rule = valueRule<T>(options?.schema)

@@ -6,7 +6,7 @@ import { hlcTick, type Stamp, stamp } from '../core/clock/hlc'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { checkValue } from '../core/codec/check-value'
 import { frozenMap } from '../core/codec/frozen-map'
-import type { Storable } from '../core/codec/value'
+import type { Json, Storable } from '../core/codec/value'
 import { countLeading } from '../core/collections/search'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'
@@ -49,7 +49,7 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  *
  * @see docs/types/presence.md
  */
-export function presence<T extends Storable>(): Presence<T> {
+export function presence<T extends Storable = Json>(): Presence<T> {
   const type = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
     tag: 'presence',
     view: slots,

@@ -4,7 +4,6 @@ import fc from 'fast-check'
 import {
   type CausalContext,
   change,
-  DecodeError,
   emptyContext,
   encode,
   InvariantError,
@@ -16,7 +15,6 @@ import {
 } from 'meldkit'
 import { pendingChanges, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { checksum, putUint32 } from '../../src/core/codec/checksum'
 import { fieldSet } from '../../src/node/field-set'
 import { decodeEntries, type Entry, encodeEntries } from '../../src/node/outbox/entry'
 import { readBody, writeBody } from '../../src/node/outbox/message-codec'
@@ -25,41 +23,8 @@ import { readBlobs, withBlobs } from '../../src/node/wire/blobs'
 import { blankDelta } from '../../src/replica/settle'
 import { fixtures } from '../arbitraries'
 import { byDepth } from '../support/depth'
+import { damaged, splices, unlessRefused, withChecksum } from './damage'
 import { type Story, story, variants } from './stories'
-
-/** Each replaces some bytes by others. Its position is in thousandths of the length. */
-const splices = fc.array(
-  fc.tuple(
-    fc.noBias(fc.nat(999)),
-    fc.constantFrom(0, 1, 1, 1, 2, 5),
-    fc.array(fc.constantFrom(0, 1, 2, 3, 4, 7, 16, 0x7f, 0x80, 0xff), { maxLength: 2 }),
-  ),
-  { minLength: 1, maxLength: 2 },
-)
-type Splices = typeof splices extends fc.Arbitrary<infer Value> ? Value : never
-
-/** Damages the bytes from `first` on. */
-function damaged(bytes: Uint8Array, all: Splices, first = 0): Uint8Array {
-  const result = [...bytes]
-  for (const [at, length, put] of all)
-    result.splice(first + Math.floor((at * (result.length - first)) / 1000), length, ...put)
-  return Uint8Array.from(result)
-}
-
-/** Corrects the checksum of a record, so that the parser behind it must find the damage. */
-function withChecksum(bytes: Uint8Array, mark: string): Uint8Array {
-  putUint32(bytes, 0, checksum(bytes, 4, bytes.length, Buffer.from(mark).readUInt32BE()))
-  return bytes
-}
-
-function unlessRefused<Value>(read: () => Value): Value | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
-}
 
 const count = fc.nat(2 ** 40)
 const flag = fc.boolean()

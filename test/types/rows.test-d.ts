@@ -2,7 +2,9 @@ import {
   addWinsSet,
   draft,
   type Edit,
+  eventual,
   type Json,
+  type LwwMap,
   type LwwRegisterEdit,
   lwwMap,
   lwwRegister,
@@ -15,6 +17,7 @@ import {
   type Value,
 } from 'meldkit'
 import { setRow } from 'meldkit/rows'
+import { open, rulesOf } from 'meldkit/store'
 import { expectTypeOf, test } from 'vitest'
 
 const Card = struct({
@@ -54,4 +57,25 @@ test('dates keep their type, and Json has none', () => {
     expectTypeOf(events.get('a')).toEqualTypeOf<{ at: Date } | undefined>()
   })
   expectTypeOf<Date>().not.toExtend<Json>()
+})
+
+test('a type without a type argument still holds JSON, so programs that read it as such compile', () => {
+  expectTypeOf(lwwMap()).toEqualTypeOf<LwwMap<Json>>()
+})
+
+test('rules and filters know the rows of their map', async () => {
+  const schema = { orders: eventual(lwwMap<{ owner: string; items: string[] }>()), likes: eventual(pnCounter()) }
+  rulesOf<typeof schema, string>(schema, {
+    orders: { read: ({ user, row }) => row.owner === user, write: ({ after, now }) => after?.owner !== '' && now > 0 },
+    // @ts-expect-error a counter has no rows
+    likes: { read: () => true },
+  })
+  const store = await open(schema)
+  expectTypeOf(store.orders.rows({ where: { owner: 'ann' } }).value.value).toEqualTypeOf(store.orders.value)
+  // @ts-expect-error no such property
+  store.orders.rows({ where: { onwer: 'ann' } })
+  // @ts-expect-error only scalars are compared
+  store.orders.rows({ where: { items: ['tea'] } })
+  // @ts-expect-error a counter has no rows
+  store.likes.rows({})
 })
