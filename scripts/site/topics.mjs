@@ -165,7 +165,7 @@ const store = [
     guide: 'docs/rooms.md',
     first: ['rooms', 'RoomServerOptions', 'ManagedRoomServer'],
     pattern:
-      /^meldkit\/(rooms|telemetry) |src\/(store\/(token|content-rules|rule-check|observer|connections\/grant)|node\/change-filter)/,
+      /^meldkit\/(rooms|telemetry) |src\/(store\/(token|content-rules|row-rules|rule-check|observer|connections\/grant)|node\/change-filter)/,
     subtopics: { Rooms: /^meldkit\/rooms /, Telemetry: /telemetry|observer/, 'Tokens and permissions': /./ },
   },
   {

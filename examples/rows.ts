@@ -1,0 +1,62 @@
+// The code of docs/rows.md: private orders, and cards that load on demand.
+
+// #region rules
+import { eventual, lwwMap } from 'meldkit'
+import { rulesOf } from 'meldkit/store'
+
+type Order = { owner: string; item: string; until: number }
+type Card = { column: string; title: string }
+type User = { id: string; isStaff: boolean }
+
+const schema = { orders: eventual(lwwMap<Order>()), cards: eventual(lwwMap<Card>()) }
+
+const rules = rulesOf<typeof schema, User>(schema, {
+  orders: {
+    read: ({ user, row }) => row.owner === user.id || user.isStaff,
+    write: ({ user, before, after, now }) => {
+      if (before && before.until < now) return 'It is too late to change this order'
+      return after === undefined || after.owner === user.id || 'Order in your own name'
+    },
+  },
+})
+
+// #endregion
+
+// #region readers
+import { testRooms } from 'meldkit/testing'
+
+const staff = new Set<string>()
+const app = await testRooms(schema, {
+  rules,
+  authorize: ({ credentials: id }) => ({ write: true, user: { id, isStaff: staff.has(id) } }),
+})
+const ann = await app.client('shop', { credentials: 'ann' })
+const bob = await app.client('shop', { credentials: 'bob' })
+
+ann.orders.change(orders => orders.set('o1', { owner: 'ann', item: 'tea', until: Date.now() + 60_000 }))
+await app.settle()
+bob.orders.value.size // => 0
+
+staff.add('bob')
+app.server.reauthorize({ user: { id: 'bob' } })
+await app.advance('5s')
+bob.orders.value.size // => 1
+// #endregion
+
+ann.cards.change(cards => {
+  cards.set('c1', { column: 'todo', title: 'Buy tea' })
+  cards.set('c2', { column: 'done', title: 'Boil water' })
+})
+
+// #region load
+const phone = await app.client('shop', { credentials: 'ann', onDemand: ['cards'] }) // or open(schema, { onDemand })
+
+const todo = phone.cards.rows({ where: { column: 'todo' } })
+const unsubscribe = todo.subscribe(({ value, isComplete }) => console.log(isComplete ? value.size : 'loading'))
+await app.settle()
+todo.value.value.get('c1')?.title // => 'Buy tea'
+phone.cards.value.has('c2') // => false
+// #endregion
+
+unsubscribe()
+await app.close()
