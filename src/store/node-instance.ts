@@ -23,7 +23,7 @@ import type { CredentialsSource } from './options'
 import { membersFor } from './own-name'
 import type { OwnRoom } from './own-room'
 import { Peers } from './peers'
-import { afterTurn } from './platform'
+import { afterTurn, logWarning } from './platform'
 import { Shell } from './shell'
 import { repeating } from './timers'
 import { versionsOf } from './versions'
@@ -80,7 +80,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
 async function credentialsFor(
   { label, isIncoming }: Connection,
   credentials: CredentialsSource,
-  { refusals, onError }: StoreHost,
+  { refusals, onError, options }: StoreHost,
 ): Promise<string> {
   try {
     const text: unknown = await credentials({ refusal: refusals.reasons[label] })
@@ -91,7 +91,9 @@ async function credentialsFor(
     )
     return text
   } catch (error) {
-    onError(error)
+    // Failing is normal offline, so it must not look like an uncaught error.
+    if (options.onError) onError(error)
+    else logWarning(error)
     if (isIncoming === false) throw error
     return ''
   }

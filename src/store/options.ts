@@ -135,7 +135,7 @@ export interface StoreOptions<Values = IncomingChange['value']> {
 /**
  * Returns the credentials for a connection. If `refusal` is set, the server refused the last attempt, so fetch a new token.
  *
- * If it fails, `onError` receives the error and the client retries.
+ * If it fails, the client retries. `onError` receives the error; without `onError`, it is logged as a warning.
  */
 export type CredentialsSource = (last: { readonly refusal: string | undefined }) => string | Promise<string>
 

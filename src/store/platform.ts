@@ -23,7 +23,7 @@ interface Globals {
     readonly port2: { readonly postMessage: (message: null) => void }
   }
   readonly reportError?: (error: unknown) => void
-  readonly console?: { readonly error: (error: unknown) => void; readonly warn: (text: string) => void }
+  readonly console?: { readonly error: (error: unknown) => void; readonly warn: (text: unknown) => void }
 }
 const here = globalThis as unknown as Globals
 
@@ -87,7 +87,7 @@ export function reportError(error: unknown): void {
 }
 
 /** Logs something that is no error of the program, but that people should know. */
-export function logWarning(text: string): void {
+export function logWarning(text: unknown): void {
   here.console?.warn(text)
 }
 
