@@ -155,6 +155,8 @@ export interface Storage {
    * @throws StorageError `locked` if the lock is held and this call does not wait; `failed` if the storage cannot be opened.
    */
   readonly open: (whenFree?: (session: StorageSession) => void) => Promise<StorageSession | WaitingForLock>
+  /** Waits until no store holds the storage, and deletes it. Without this, `signOut` deletes only its records. */
+  readonly delete?: () => Promise<void>
 }
 
 /** A pending request for a storage that another tab or process holds. */

@@ -6,6 +6,7 @@
 import { explained } from '../../core/base/error'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
+import { tabId } from './tab-id'
 
 /** The part of the Web Locks API that the storage uses. */
 export interface LocksLike {
@@ -53,11 +54,13 @@ export interface IndexedDbOptions {
  */
 export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): Storage {
   const label = `indexed-db ${name}`
+  /** The name of the database, and of its lock. */
+  const lock = `meldkit ${name}`
   const { durability = 'strict', openLevel: make = database => indexedDbLevel(database, durability) } = options
 
   async function session(release: () => void): Promise<StorageSession> {
     try {
-      const opened = await openLevel(make(`meldkit ${name}`), label)
+      const opened = await openLevel(make(lock), label)
       const uncopiedId = durability === 'strict' ? tabId() : undefined
       return {
         ...opened,
@@ -87,7 +90,6 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
           ),
         )
       const locks = locksOf(options, label)
-      const lock = `meldkit ${name}`
       const release = await takeLock(locks, lock)
       if (release !== undefined) return session(release)
       if (whenFree !== undefined) return waitForLock(locks, lock, session, whenFree)
@@ -96,31 +98,9 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
         `The storage ${label} is held by another tab. Close that tab, or wait until it releases the storage.`,
       )
     },
-  }
-}
-
-/** What this needs of a page. */
-interface Tab {
-  readonly sessionStorage?: { getItem(key: string): string | null; setItem(key: string, value: string): void }
-  readonly IDBTransaction?: { readonly prototype: object }
-}
-
-const tabKey = 'meldkit tab'
-
-/**
- * An id that a tab keeps while it is reloaded. Copies of the database do not have it: browser profiles are restored and moved to other
- * devices, and tests begin with saved databases. Undefined where there are no tabs, as in workers, and where a browser does not know `strict`.
- */
-function tabId(): string | undefined {
-  try {
-    const { sessionStorage: tab, IDBTransaction: transaction } = globalThis as Tab
-    if (tab === undefined || transaction === undefined || !('durability' in transaction.prototype)) return undefined
-    const id = tab.getItem(tabKey) ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
-    tab.setItem(tabKey, id)
-    return id
-  } catch {
-    // It is full, or the page may not use it.
-    return undefined
+    async delete() {
+      await locksOf(options, label).request(lock, {}, () => resultOf(indexedDB.deleteDatabase(lock)))
+    },
   }
 }
 
@@ -225,7 +205,9 @@ interface Transaction {
 }
 interface Factory {
   open(name: string, version?: number): Request<Database> & Record<'onupgradeneeded' | 'onblocked', (() => void) | null>
+  deleteDatabase(name: string): Request<unknown>
 }
+declare const indexedDB: Factory
 
 const storeName = 'records'
 
