@@ -31,6 +31,7 @@ export const entries = {
   'meldkit/quorum': 'src/entries/quorum.ts',
   'meldkit/react': 'src/react/index.ts',
   'meldkit/rooms': 'src/rooms/index.ts',
+  'meldkit/rooms/client': 'src/room-client/index.ts',
   'meldkit/schema': 'src/entries/schema.ts',
   'meldkit/simulate': 'src/lab/simulate/index.ts',
   'meldkit/solid': 'src/frameworks/solid.ts',

@@ -186,14 +186,19 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
+  'room-client': {
+    holds: 'a client for many rooms',
+    mayImport: [...toGuarantees, 'store', 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
+    impure: true,
+  },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
-    mayImport: ['core/base', 'core/codec/value', 'store/status', 'store/watchers'],
+    mayImport: ['core/base', 'core/codec/value', 'store/status', 'store/watchers', 'room-client/types'],
     packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
   },
   react: {
     holds: 'hooks',
-    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks'],
+    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks', 'room-client/types'],
     packages: { react: 'react' },
     impure: true,
   },
@@ -219,9 +224,8 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
   'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
-    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'rooms', 'store', 'telemetry'].map(name => [
-      `${name}/index.ts`,
-      folders[name]?.mayImport ?? [],
-    ]),
+    ['edit', 'lab/check', 'lab/laws', 'lab/simulate', 'react', 'room-client', 'rooms', 'store', 'telemetry'].map(
+      name => [`${name}/index.ts`, folders[name]?.mayImport ?? []],
+    ),
   ),
 }

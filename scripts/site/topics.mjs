@@ -160,6 +160,13 @@ const store = [
     },
   },
   {
+    title: 'Use many rooms',
+    summary: 'Share the stores of rooms, send changes in the background, and sign out.',
+    guide: 'docs/room-client.md',
+    first: ['roomClient', 'RoomClientOptions'],
+    pattern: /^meldkit\/rooms\/client /,
+  },
+  {
     title: 'Run a server',
     summary: 'Serve many documents, authorize clients, and collect metrics.',
     guide: 'docs/rooms.md',

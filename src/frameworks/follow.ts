@@ -2,6 +2,7 @@
  * The part that all framework bindings share: the sources that a component can subscribe to, and how to subscribe.
  */
 import { invariant, show } from '../core/base/error'
+import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../room-client/types'
 import type { StoreStatus } from '../store/status'
 import type { Subscribe } from '../store/watchers'
 
@@ -21,6 +22,23 @@ export interface WithStatus {
   readonly subscribeStatus: (listener: (status: StoreStatus) => void) => () => void
 }
 
+/** An object that reports the status of a room client. */
+export type WithClientStatus = Pick<RoomClientVerbs, 'status' | 'subscribeStatus'>
+
+/** A store or a room client. */
+export interface AnyStatus<Status = unknown> {
+  readonly status: () => Status
+  readonly subscribeStatus: (listener: (status: Status) => void) => () => void
+}
+
+/** Returns the state of a room as a live value. `caller` names the function in the error. */
+export function roomOf<S>(caller: string, path: RoomPath<S>, room: string): WatchedRoom<S> {
+  invariant(typeof path?.watch === 'function', 'argument', () => {
+    return `${caller}: expected a path of a room client, such as client.events, got ${show(path)}.`
+  })
+  return path.watch(room)
+}
+
 /** Returns `source` after checking that it is a store or a field with a value. `caller` names the function in the error. */
 export function checkedField<V>(caller: string, source: Live<V>): Live<V> {
   invariant(typeof source?.subscribe === 'function' && 'value' in source, 'argument', () => {
@@ -30,7 +48,7 @@ export function checkedField<V>(caller: string, source: Live<V>): Live<V> {
 }
 
 /** Returns the status of a store as a live value. `caller` names the function in the error. */
-export function statusOf(caller: string, store: WithStatus): Live<StoreStatus> {
+export function statusOf<Status>(caller: string, store: AnyStatus<Status>): Live<Status> {
   invariant(typeof store?.subscribeStatus === 'function', 'argument', () => {
     return `${caller}: expected a store, got ${show(store)}. Await open() first.`
   })

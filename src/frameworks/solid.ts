@@ -5,12 +5,22 @@
  * @packageDocumentation
  */
 import { createMemo, createSignal, onCleanup } from 'solid-js'
+import type { RoomPath, RoomState } from '../room-client/types'
 import type { StoreStatus } from '../store/status'
-import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import {
+  type AnyStatus,
+  checkedField,
+  follow,
+  type Live,
+  roomOf,
+  statusOf,
+  type WithClientStatus,
+  type WithStatus,
+} from './follow'
 import { kept } from './kept'
 import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
-export type { Live, WithStatus } from './follow'
+export type { Live, WithClientStatus, WithStatus } from './follow'
 export type { Sources, ValuesOf } from './sources'
 
 /**
@@ -67,6 +77,22 @@ export function createView<S extends Sources, R>(
 }
 
 /**
+ * Returns an accessor for the status of a room client: its unsent changes, and whether the user has signed out.
+ *
+ * @example
+ * ```ts
+ * import type { RoomClientVerbs } from 'meldkit/rooms/client'
+ * import { createStatus } from 'meldkit/solid'
+ *
+ * const statusOf = (client: RoomClientVerbs) => createStatus(client)
+ * ```
+ *
+ * @see docs/room-client.md#unsent-changes
+ */
+export function createStatus<Client extends WithClientStatus>(
+  client: Client | (() => Client),
+): () => ReturnType<Client['status']>
+/**
  * Returns an accessor for the status of a store. It unsubscribes when its owner is disposed.
  *
  * @example
@@ -84,8 +110,31 @@ export function createView<S extends Sources, R>(
  *
  * @see docs/frameworks/solid.md
  */
-export function createStatus(store: WithStatus | (() => WithStatus)): () => StoreStatus {
+export function createStatus(store: WithStatus | (() => WithStatus)): () => StoreStatus
+export function createStatus(store: AnyStatus | (() => AnyStatus)): () => unknown {
   return createLive(store, current => statusOf('createStatus', current))
+}
+
+/**
+ * Returns an accessor for the state of a room, and keeps the room open until its owner is disposed.
+ *
+ * @example
+ * ```ts
+ * import type { RoomPath } from 'meldkit/rooms/client'
+ * import { createRoom } from 'meldkit/solid'
+ *
+ * const createEvent = <S>(events: RoomPath<S>, props: { id: string }) => createRoom(events, () => props.id)
+ * ```
+ *
+ * @see docs/room-client.md#in-components
+ */
+export function createRoom<S>(
+  path: RoomPath<S> | (() => RoomPath<S>),
+  room: string | (() => string),
+): () => RoomState<S> {
+  const watch = () =>
+    roomOf('createRoom', typeof path === 'function' ? path() : path, typeof room === 'function' ? room() : room)
+  return createLive(watch, live => live)
 }
 
 // Uses only functions that Solid 1 and 2 have in common. Their effects differ.

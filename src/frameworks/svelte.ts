@@ -4,12 +4,22 @@
  * @see docs/frameworks/svelte.md
  * @packageDocumentation
  */
+import type { RoomPath, RoomState } from '../room-client/types'
 import type { StoreStatus } from '../store/status'
-import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import {
+  type AnyStatus,
+  checkedField,
+  follow,
+  type Live,
+  roomOf,
+  statusOf,
+  type WithClientStatus,
+  type WithStatus,
+} from './follow'
 import { kept } from './kept'
 import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
-export type { Live, WithStatus } from './follow'
+export type { Live, WithClientStatus, WithStatus } from './follow'
 export type { Sources, ValuesOf } from './sources'
 
 /** A read-only Svelte store. Read it with the `$` prefix, or pass it to the functions of `svelte/store`. */
@@ -79,6 +89,22 @@ export function readableView<S extends Sources, R>(
 }
 
 /**
+ * Returns a Svelte store with the status of a room client: its unsent changes, and whether the user has signed out.
+ *
+ * @example
+ * ```ts
+ * import type { RoomClientVerbs } from 'meldkit/rooms/client'
+ * import { readableStatus } from 'meldkit/svelte'
+ *
+ * const statusOf = (client: RoomClientVerbs) => readableStatus(client)
+ * ```
+ *
+ * @see docs/room-client.md#unsent-changes
+ */
+export function readableStatus<Client extends WithClientStatus>(
+  client: Client,
+): SvelteReadable<ReturnType<Client['status']>>
+/**
  * Returns a Svelte store with the status of a Meldkit store.
  *
  * @example
@@ -95,8 +121,26 @@ export function readableView<S extends Sources, R>(
  *
  * @see docs/frameworks/svelte.md
  */
-export function readableStatus(store: WithStatus): SvelteReadable<StoreStatus> {
+export function readableStatus(store: WithStatus): SvelteReadable<StoreStatus>
+export function readableStatus(store: AnyStatus): SvelteReadable<unknown> {
   return readable(statusOf('readableStatus', store))
+}
+
+/**
+ * Returns a Svelte store with the state of a room. The room stays open while that store has a subscriber.
+ *
+ * @example
+ * ```ts
+ * import type { RoomPath } from 'meldkit/rooms/client'
+ * import { readableRoom } from 'meldkit/svelte'
+ *
+ * const jazzOf = <S>(events: RoomPath<S>) => readableRoom(events, 'jazz')
+ * ```
+ *
+ * @see docs/room-client.md#in-components
+ */
+export function readableRoom<S>(path: RoomPath<S>, room: string): SvelteReadable<RoomState<S>> {
+  return readable(roomOf('readableRoom', path, room))
 }
 
 function readable<V>(live: Live<V>): SvelteReadable<V> {

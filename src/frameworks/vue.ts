@@ -7,12 +7,22 @@
 import type { ComputedRef, MaybeRefOrGetter } from 'vue'
 import * as vue from 'vue'
 import { checkPeerVersion } from '../core/base/peer-version'
+import type { RoomPath, RoomState } from '../room-client/types'
 import type { StoreStatus } from '../store/status'
-import { checkedField, follow, type Live, statusOf, type WithStatus } from './follow'
+import {
+  type AnyStatus,
+  checkedField,
+  follow,
+  type Live,
+  roomOf,
+  statusOf,
+  type WithClientStatus,
+  type WithStatus,
+} from './follow'
 import { kept } from './kept'
 import { combined, listOf, type Sources, type ValuesOf } from './sources'
 
-export type { Live, WithStatus } from './follow'
+export type { Live, WithClientStatus, WithStatus } from './follow'
 export type { Sources, ValuesOf } from './sources'
 
 /**
@@ -67,6 +77,22 @@ export function useView<S extends Sources, R>(
 }
 
 /**
+ * Returns a read-only ref with the status of a room client: its unsent changes, and whether the user has signed out.
+ *
+ * @example
+ * ```ts
+ * import type { RoomClientVerbs } from 'meldkit/rooms/client'
+ * import { useStatus } from 'meldkit/vue'
+ *
+ * const statusOf = (client: RoomClientVerbs) => useStatus(client)
+ * ```
+ *
+ * @see docs/room-client.md#unsent-changes
+ */
+export function useStatus<Client extends WithClientStatus>(
+  client: MaybeRefOrGetter<Client>,
+): ComputedRef<ReturnType<Client['status']>>
+/**
  * Returns a read-only ref with the status of a store. It unsubscribes when the component or effect scope ends.
  *
  * @example
@@ -82,8 +108,30 @@ export function useView<S extends Sources, R>(
  *
  * @see docs/frameworks/vue.md
  */
-export function useStatus(store: MaybeRefOrGetter<WithStatus>): ComputedRef<StoreStatus> {
+export function useStatus(store: MaybeRefOrGetter<WithStatus>): ComputedRef<StoreStatus>
+export function useStatus(store: MaybeRefOrGetter<AnyStatus>): ComputedRef<unknown> {
   return useLive(store, raw => statusOf('useStatus', raw))
+}
+
+/**
+ * Returns a read-only ref with the state of a room, and keeps the room open until the component or effect scope ends.
+ *
+ * @example
+ * ```ts
+ * import type { RoomPath } from 'meldkit/rooms/client'
+ * import { useRoom } from 'meldkit/vue'
+ *
+ * const useEvent = <S>(events: RoomPath<S>, props: { id: string }) => useRoom(events, () => props.id)
+ * ```
+ *
+ * @see docs/room-client.md#in-components
+ */
+export function useRoom<S>(
+  path: MaybeRefOrGetter<RoomPath<S>>,
+  room: MaybeRefOrGetter<string>,
+): ComputedRef<RoomState<S>> {
+  const watched = vue.computed(() => roomOf('useRoom', vue.toValue(path), vue.toValue(room)))
+  return useLive(watched, live => live)
 }
 
 function useLive<Source, V>(source: MaybeRefOrGetter<Source>, liveOf: (source: Source) => Live<V>): ComputedRef<V> {

@@ -5,11 +5,12 @@
  * @packageDocumentation
  */
 
-export type { Live, WithStatus } from '../frameworks/follow'
+export type { Live, WithClientStatus, WithStatus } from '../frameworks/follow'
 export type { Sources, ValuesOf } from '../frameworks/sources'
 export { Hydration, type HydrationProps } from './hydration'
 export { type Asked, type Pending, useOutcome } from './use-outcome'
 export { usePendingCalls } from './use-pending-calls'
+export { useRoom } from './use-room'
 export { useReadOnly, useStatus } from './use-status'
 export { useTextarea } from './use-textarea'
 export { type UndoControls, useUndo } from './use-undo'

@@ -1,11 +1,25 @@
 /**
  * The status of a store in a component: saved, synced, who is there.
  */
-import type { WithStatus } from '../frameworks/follow'
+import type { AnyStatus, WithClientStatus, WithStatus } from '../frameworks/follow'
 import type { StoreStatus } from '../store/status'
 import { useSyncExternalStore } from './external-store'
 import { useServerSide } from './hydration'
 
+/**
+ * Returns the status of a room client: its unsent changes, and whether the user has signed out.
+ *
+ * @example
+ * ```ts
+ * import type { RoomClientVerbs } from 'meldkit/rooms/client'
+ * import { useStatus } from 'meldkit/react'
+ *
+ * const useIsSaved = (client: RoomClientVerbs) => useStatus(client).unsent.length === 0
+ * ```
+ *
+ * @see docs/room-client.md#unsent-changes
+ */
+export function useStatus<Client extends WithClientStatus>(client: Client): ReturnType<Client['status']>
 /**
  * Returns the status of a store (storage, connections, unsent changes) and re-renders when it changes.
  *
@@ -25,7 +39,8 @@ import { useServerSide } from './hydration'
  * await page.close()
  * ```
  */
-export function useStatus(store: WithStatus): StoreStatus {
+export function useStatus(store: WithStatus): StoreStatus
+export function useStatus(store: AnyStatus): unknown {
   const server = useServerSide(store)
   return useSyncExternalStore(store.subscribeStatus, store.status, server.status)
 }

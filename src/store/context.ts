@@ -56,6 +56,8 @@ export interface StoreContext extends StoreHost {
   undoRecords?: UndoRecords | undefined
   /** Set on a client with rules. */
   preview?: Preview
+  /** Set by a room client. Throws while its user is signing out. */
+  beforeQueuedCall?: () => void
   /** Set by the first undo history. Called after each local change, before any listener. */
   onChange?: (of: DataClass, before: NodeState) => void
 }

@@ -51,6 +51,7 @@ export class OpenStore implements StoreContext, ReportSource {
   readonly relay: StoreContext['relay']
   declare readonly preview?: Preview
   declare onChange?: NonNullable<StoreContext['onChange']>
+  declare beforeQueuedCall?: () => void
   undoRecords: StoreContext['undoRecords']
   questions: StoreContext['questions']
   isClosed = false

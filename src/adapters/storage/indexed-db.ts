@@ -99,7 +99,7 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
       )
     },
     async delete() {
-      await locksOf(options, label).request(lock, {}, () => resultOf(indexedDB.deleteDatabase(lock)))
+      await locksOf(options, label).request(lock, {}, () => resultOf(indexedDB.deleteDatabase(lock)) as Promise<void>)
     },
   }
 }

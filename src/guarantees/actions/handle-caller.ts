@@ -30,6 +30,8 @@ export interface Caller {
   readonly call: (action: string, args: Json | undefined, options: CallOptions) => Promise<Outcome<unknown>>
   readonly outcome: (operation: OperationId, options: ReachedOptions) => Promise<Outcome<unknown>>
   readonly pending: () => readonly PendingCall[]
+  /** Counts the queued calls that have no result yet. */
+  readonly countQueued: () => number
   /** Lets the server forget the result of a follow-up. */
   readonly acknowledge: (operation: OperationId) => void
 }
@@ -140,6 +142,7 @@ function newCaller(context: StoreContext): Caller {
         return Promise.resolve(operation === undefined ? failed(reason) : unknown(operation, reason))
       }
       const isQueued = otherwise === 'queue'
+      if (isQueued) context.beforeQueuedCall?.()
       const ask: Ask = {
         operation: operation ?? nextId(isQueued),
         mode: 'run',
@@ -170,6 +173,11 @@ function newCaller(context: StoreContext): Caller {
         )
       if (now.length !== pending.length || now.some((each, i) => each !== pending[i])) pending = Object.freeze(now)
       return pending
+    },
+    countQueued() {
+      const calls = callsNow()
+      const open = calls ? [...entriesFrom(calls, calls.unfinished)] : []
+      return open.filter(({ ask, result }) => ask.isQueued && result === undefined).length
     },
     acknowledge: operation => request({ kind: 'acknowledge', operation }),
   }

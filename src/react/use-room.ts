@@ -1,0 +1,30 @@
+/** A hook for the store of a room. */
+
+import { useMemo } from 'react'
+import { roomOf } from '../frameworks/follow'
+import type { RoomPath } from '../room-client/types'
+import type { Store } from '../store/store'
+import { useSyncExternalStore } from './external-store'
+
+/**
+ * Returns the store of a room. It suspends until the room's storage is open, and throws to an error boundary if that fails.
+ *
+ * @example
+ * ```ts
+ * import type { RoomPath } from 'meldkit/rooms/client'
+ * import { useRoom } from 'meldkit/react'
+ *
+ * const useEvent = <S>(events: RoomPath<S>, id: string) => useRoom(events, id)
+ * ```
+ *
+ * @see docs/room-client.md#in-components
+ */
+export function useRoom<S>(path: RoomPath<S>, room: string): Store<S> {
+  const watched = useMemo(() => roomOf('useRoom', path, room), [path, room])
+  // Only a committed component subscribes. The room of any other render closes as an idle one.
+  const read = () => watched.value
+  const state = useSyncExternalStore(watched.subscribe, read, read)
+  if (state.kind === 'open') return state.store
+  // React 18 has no `use`.
+  throw state.kind === 'opening' ? state.settled : state.error
+}

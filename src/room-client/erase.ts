@@ -1,0 +1,87 @@
+/**
+ * Deletes the data of signed-out users.
+ *
+ * A storage that all users share names those whose sign-out is under way. So any later client can finish it.
+ */
+
+import { type Host, listName, nothing, roomName, tabsChannel, tabsName } from './host'
+import { deleteStorage, transact } from './records'
+import { headIn, roomsIn, type Snapshot } from './room-list'
+
+/** The messages between the tabs of one sign-in. */
+export type TabMessage =
+  | { readonly kind: 'listed'; readonly snapshot: Snapshot }
+  /** `ask` starts an attempt to sign out, and a tab with unsent changes answers `refuse`. */
+  | { readonly kind: 'ask' | 'refuse'; readonly attempt: string }
+  | { readonly kind: 'left' | 'signedOut' | 'erased' }
+
+const leavingName = 'rooms-leaving'
+
+/** How long a sign-out waits for other tabs, and for each storage. */
+const patienceMs = 10_000
+
+/** Runs `work` while no other tab joins, signs out or erases. All other functions here need that. */
+export async function exclusively<T>(host: Host, work: () => Promise<T>): Promise<T> {
+  let result!: T
+  await host.locks.request(`meldkit rooms-client ${host.storage(leavingName).label}`, {}, async () => {
+    result = await work()
+  })
+  return result
+}
+
+/** Rejects if `work` takes too long. `obstacle` starts the message. */
+export function patiently<T>({ clock }: Host, obstacle: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const over = new AbortController()
+  let cancel = nothing
+  return new Promise<T>((resolve, reject) => {
+    cancel = clock.after(patienceMs, () => reject(new Error(`${obstacle}. Close the other tabs, and try again.`)), true)
+    work(over.signal).then(resolve, reject)
+  }).finally(() => {
+    cancel()
+    over.abort()
+  })
+}
+
+/** Resolves once all tabs of a sign-in have released their shared lock. */
+export const tabsStopped = ({ locks }: Host, device: string, signal: AbortSignal): Promise<unknown> =>
+  locks.request(tabsName(device), { signal }, async () => {})
+
+/** Records that the user may be signed out next. */
+export const noteLeaving = (host: Host): Promise<unknown> =>
+  transact(host.storage(leavingName), users => users.set(listName(host.user), true))
+
+/** Finishes the sign-outs of all users, or only that of the client's own. */
+export async function finishSignOuts(host: Host, whose: 'all' | 'own'): Promise<void> {
+  const leaving = host.storage(leavingName)
+  const names = whose === 'own' ? [listName(host.user)] : await transact(leaving, users => [...users.keys()])
+  for (const name of names) await erase(host, name.slice(listName('').length))
+  const left = await transact(leaving, users => {
+    for (const name of names) users.delete(name)
+    return users.size
+  })
+  if (left === 0) await deleteInTime(host, leavingName)
+}
+
+/** Deletes the storages of a user who is signed out. The list goes last, because it names the others. */
+async function erase(host: Host, user: string): Promise<void> {
+  const records = await transact(host.storage(listName(user)), all => all)
+  const head = headIn(records)
+  // Opening a list creates it.
+  if (records.size === 0) await deleteInTime(host, listName(user))
+  if (!head?.isSignedOut) return
+  const channel = tabsChannel(host, head.device)
+  try {
+    channel?.postMessage({ kind: 'signedOut' } satisfies TabMessage)
+    await patiently(host, 'Another tab does not respond', signal => tabsStopped(host, head.device, signal))
+    for (const key of roomsIn(records).keys()) await deleteInTime(host, roomName(user, key))
+    await deleteInTime(host, listName(user))
+    channel?.postMessage({ kind: 'erased' } satisfies TabMessage)
+  } finally {
+    channel?.close()
+  }
+}
+
+function deleteInTime(host: Host, name: string): Promise<unknown> {
+  const storage = host.storage(name)
+  return patiently(host, `The storage ${storage.label} is still in use`, () => deleteStorage(storage))
+}
