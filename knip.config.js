@@ -16,6 +16,7 @@ export default {
     'examples/editors/*.{ts,tsx}',
     'examples/editors/notes/main.ts',
     'examples/which/*.ts',
+    'examples/room-client/page.tsx',
     'examples/tabs/page.ts',
     'examples/starter/{page.tsx,server.ts}',
     'examples/flights/demo/main.ts',

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import { build } from 'esbuild'
+import { build, type Plugin } from 'esbuild'
 import { afterAll, expect, test } from 'vitest'
 import { filesIn, root } from './support/source'
 
@@ -118,10 +118,27 @@ test('README.md has the size of the line that it shows for each primitive', asyn
   expect(stated).toEqual(measured)
 })
 
+test('roomClient adds at most 7,200 bytes to a store with both of its transports', async () => {
+  const store = `export { open } from './src/store'
+    export { webSocket } from './src/adapters/transport/websocket'
+    export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
+  const added = (await bytesOf(`${store}\nexport * from './src/room-client'`, true)) - (await bytesOf(store, true))
+  table.roomClient = { bytes: added, budget: 7200, goal: undefined }
+  expect(added).toBeLessThanOrEqual(7200)
+})
+
 /** Bytes of a bundle that exports the names from the main entry. */
-async function sizeOf(names: readonly string[]): Promise<number> {
+const sizeOf = (names: readonly string[]) => bytesOf(`export { ${names.join(', ')} } from './src/index.ts'`)
+
+async function bytesOf(contents: string, isFirstLoad = false): Promise<number> {
+  const withoutLazyCode: Plugin = {
+    name: 'without-lazy-code',
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /./ }, ({ kind }) => (kind === 'dynamic-import' ? { external: true } : undefined)),
+  }
   const { outputFiles } = await build({
-    stdin: { contents: `export { ${names.join(', ')} } from './src/index.ts'`, resolveDir: root, loader: 'js' },
+    stdin: { contents, resolveDir: root, loader: 'js' },
+    plugins: isFirstLoad ? [withoutLazyCode] : [],
     bundle: true,
     minify: true,
     treeShaking: true,

@@ -1,5 +1,6 @@
 /** Assembles a room client, and keeps its status. */
 
+import { show } from '../core/base/error'
 import type { Schema } from '../guarantees/schema'
 import { soon } from '../store/platform'
 import { Watchers } from '../store/watchers'
@@ -117,10 +118,12 @@ function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
 }
 
 function pathOf(pool: Pool, path: string): RoomPath<Schema> {
+  // A name of another type must fail, and not share the key of its text.
+  const at = (room: unknown) => ({ path, room: typeof room === 'string' ? room : `${typeof room} ${show(room)}` })
   return Object.freeze({
     async open(room) {
-      const read = () => pool.read({ path, room }, 'user')
-      const release = pool.hold({ path, room }, 'user', nothing)
+      const read = () => pool.read(at(room), 'user')
+      const release = pool.hold(at(room), 'user', nothing)
       let state = read()
       if (state.kind === 'failed') state.retry()
       for (state = read(); state.kind === 'opening'; state = read()) await state.settled
@@ -130,10 +133,10 @@ function pathOf(pool: Pool, path: string): RoomPath<Schema> {
     },
     watch: room => ({
       get value() {
-        return pool.read({ path, room }, 'user')
+        return pool.read(at(room), 'user')
       },
-      subscribe: listener => pool.hold({ path, room }, 'user', listener),
+      subscribe: listener => pool.hold(at(room), 'user', listener),
     }),
-    discard: room => pool.discard({ path, room }),
+    discard: room => pool.discard(at(room)),
   } satisfies RoomPath<Schema>)
 }

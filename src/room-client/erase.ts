@@ -50,11 +50,15 @@ export const tabsStopped = ({ locks }: Host, device: string, signal: AbortSignal
 export const noteLeaving = (host: Host): Promise<unknown> =>
   transact(host.storage(leavingName), users => users.set(listName(host.user), true))
 
-/** Finishes the sign-outs of all users, or only that of the client's own. */
-export async function finishSignOuts(host: Host, whose: 'all' | 'own'): Promise<void> {
+/**
+ * Finishes the sign-outs of all users, or only that of the client's own.
+ *
+ * @param ended a device that is signed out even if its list lacks the decision, as on a full disk.
+ */
+export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: string): Promise<void> {
   const leaving = host.storage(leavingName)
   const names = whose === 'own' ? [listName(host.user)] : await transact(leaving, users => [...users.keys()])
-  for (const name of names) await erase(host, name.slice(listName('').length))
+  for (const name of names) await erase(host, name.slice(listName('').length), ended)
   const left = await transact(leaving, users => {
     for (const name of names) users.delete(name)
     return users.size
@@ -63,12 +67,12 @@ export async function finishSignOuts(host: Host, whose: 'all' | 'own'): Promise<
 }
 
 /** Deletes the storages of a user who is signed out. The list goes last, because it names the others. */
-async function erase(host: Host, user: string): Promise<void> {
+async function erase(host: Host, user: string, ended: string | undefined): Promise<void> {
   const records = await transact(host.storage(listName(user)), all => all)
   const head = headIn(records)
   // Opening a list creates it.
   if (records.size === 0) await deleteInTime(host, listName(user))
-  if (!head?.isSignedOut) return
+  if (!head || !(head.isSignedOut || head.device === ended)) return
   const channel = tabsChannel(host, head.device)
   try {
     channel?.postMessage({ kind: 'signedOut' } satisfies TabMessage)

@@ -51,7 +51,7 @@ function leavingWhenFrozen(page: PageEvents): PageEvents {
       }
       return page.subscribe(event => {
         if (event === 'freeze' && !isAway) send('hide')
-        if (event === 'visible' && isAway) send('show')
+        if ((event === 'visible' || event === 'focus') && isAway) send('show')
         if (event !== 'show' || isAway) send(event)
       })
     },

@@ -44,7 +44,7 @@ export interface CredentialsRequest extends RoomAddress {
 }
 
 /** The schema of a path. All other options go to `open` unchanged. */
-export interface PathOptions<S> extends Omit<StoreOptions<ChangedValues<NoInfer<S>>>, (typeof derived)[number]> {
+export interface PathOptions<S> extends Omit<StoreOptions<ChangedValues<NoInfer<S>>>, 'replica' | 'storage' | 'peers'> {
   /** The schema of all rooms on this path. */
   readonly schema: S
   /** The address below which these rooms are. Default: the client's `url`, a slash and the name of the path. */

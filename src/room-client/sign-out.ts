@@ -28,11 +28,14 @@ export async function signOut(
     const device = await tab.ready().catch(unlessSignedOut)
     if (!discard) await recount()
     await exclusively(host, async () => {
-      if (device !== undefined && tab.ending !== 'signedOut')
-        await (discard ? decide(host, tab, nothing) : askTabs(host, tab, device)).catch(unlessSignedOut)
+      if (device !== undefined && tab.ending !== 'signedOut') {
+        // A full disk must not keep the data from being discarded.
+        if (discard) await decide(host, tab, nothing).catch(nothing)
+        else await askTabs(host, tab, device).catch(unlessSignedOut)
+      }
       tab.post({ kind: 'signedOut' })
       await tab.end('signedOut')
-      await finishSignOuts(host, 'own').finally(forgetTabId)
+      await finishSignOuts(host, 'own', device).finally(forgetTabId)
     })
     return ok(undefined)
   } catch (error) {

@@ -94,7 +94,7 @@ export function newTab(host: Host, events: TabEvents): Tab {
   function followSignOut(): void {
     if (tab.ending === 'signedOut') return
     void close('signedOut')
-      .then(() => exclusively(host, async () => (isErased ? undefined : finishSignOuts(host, 'own'))))
+      .then(() => exclusively(host, async () => (isErased ? undefined : finishSignOuts(host, 'own', device))))
       .catch(host.onError)
       .then(() => {
         leave()

@@ -310,7 +310,7 @@ test('bad input gets an error that names the mistake', async () => {
   ]
   for (const [mistake, message] of mistakes) expect(() => roomClient({ ...valid, ...mistake })).toThrow(message)
   const client = roomClient(valid)
-  for (const room of ['a/b', '..', '', undefined as never])
+  for (const room of ['a/b', '..', '', undefined as never, 7 as never])
     await expect(client.events.open(room)).rejects.toThrow(/room name/)
   await client.close()
 })

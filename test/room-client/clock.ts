@@ -4,12 +4,12 @@ import type { Clock } from 'meldkit/store'
 import { systemClock } from '../../src/store/platform'
 
 export function manualClock() {
-  const timers = new Set<{ ms: number; atMs: number; run: () => void }>()
+  const timers = new Set<{ atMs: number; run: () => void }>()
   let nowMs = 0
   const clock: Clock = {
     ...systemClock,
     after(ms, run) {
-      const timer = { ms, atMs: nowMs + ms, run }
+      const timer = { atMs: nowMs + ms, run }
       timers.add(timer)
       return () => void timers.delete(timer)
     },

@@ -80,6 +80,15 @@ test('it fails for the changes of a tab that has just crashed, unless they are d
   await isEmpty(browser)
 })
 
+test('it can discard the data when the disk is too full to record that', async () => {
+  const { browser, one, two } = await twoTabs()
+  browser.disk('rooms-leaving').failWith(new Error('full'))
+  expect(await one.client.signOut()).toMatchObject({ kind: 'failed', reason: 'full' })
+  expect(await one.client.signOut({ discard: true })).toMatchObject(ok)
+  await isSignedOut(two)
+  await isEmpty(browser)
+})
+
 test('a write at any moment either throws or makes it fail', async () => {
   const { url } = await serve()
   const results = new Set<string>()
@@ -144,10 +153,12 @@ test('a tab that does not respond blocks it, and finishes a forced one later', a
     [false, /^Another tab does not respond/],
     [true, /^The user is signed out, but not all data is deleted yet/],
   ] as const) {
-    const outcome = one.client.signOut({ discard })
-    await eventually(() => [...browser.timers].some(({ ms }) => ms === 10_000)).toBe(true)
-    browser.pass(10_000)
-    expect(await outcome).toMatchObject({ kind: 'failed', reason: expect.stringMatching(reason) })
+    let outcome: unknown
+    void one.client.signOut({ discard }).then(result => (outcome = result))
+    await eventually(() => outcome ?? browser.pass(10_000)).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(reason),
+    })
     expect(one.client.status().isSignedOut).toBe(discard)
   }
   resume()
