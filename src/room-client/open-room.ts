@@ -105,8 +105,9 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
     close() {
       unsubscribe()
       cancelReport?.()
-      // A sign-out loses unsaved changes on purpose.
-      if (tab.ending === 'signedOut') Object.assign(context, { onError: nothing })
+      // A sign-out loses unsaved changes on purpose. And what a waiting store still receives is another tab's to save.
+      const isSpare = context.supervisor.storage().kind === 'waiting' && unsent().count === 0
+      if (tab.ending === 'signedOut' || isSpare) Object.assign(context, { onError: nothing })
       return store.close()
     },
   }
