@@ -123,7 +123,9 @@ export function createStatus(store: AnyStatus | (() => AnyStatus)): () => unknow
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { createRoom } from 'meldkit/solid'
  *
- * const createEvent = <S>(events: RoomPath<S>, props: { id: string }) => createRoom(events, () => props.id)
+ * function createEvent<S>(events: RoomPath<S>, props: { id: string }) => createRoom(events, () {
+ *   return props.id)
+ * }
  * ```
  *
  * @see docs/room-client.md#in-components

@@ -134,7 +134,9 @@ export function readableStatus(store: AnyStatus): SvelteReadable<unknown> {
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { readableRoom } from 'meldkit/svelte'
  *
- * const jazzOf = <S>(events: RoomPath<S>) => readableRoom(events, 'jazz')
+ * function jazzOf<S>(events: RoomPath<S>) {
+ *   return readableRoom(events, 'jazz')
+ * }
  * ```
  *
  * @see docs/room-client.md#in-components

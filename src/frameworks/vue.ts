@@ -121,7 +121,9 @@ export function useStatus(store: MaybeRefOrGetter<AnyStatus>): ComputedRef<unkno
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { useRoom } from 'meldkit/vue'
  *
- * const useEvent = <S>(events: RoomPath<S>, props: { id: string }) => useRoom(events, () => props.id)
+ * function useEvent<S>(events: RoomPath<S>, props: { id: string }) => useRoom(events, () {
+ *   return props.id)
+ * }
  * ```
  *
  * @see docs/room-client.md#in-components

@@ -7,14 +7,16 @@ import type { Store } from '../store/store'
 import { useSyncExternalStore } from './external-store'
 
 /**
- * Returns the store of a room. It suspends until the room's storage is open, and throws to an error boundary if that fails.
+ * Returns the store of a room. It suspends until the storage is open, and throws a failure to an error boundary.
  *
  * @example
  * ```ts
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { useRoom } from 'meldkit/react'
  *
- * const useEvent = <S>(events: RoomPath<S>, id: string) => useRoom(events, id)
+ * function useEvent<S>(events: RoomPath<S>, id: string) {
+ *   return useRoom(events, id)
+ * }
  * ```
  *
  * @see docs/room-client.md#in-components

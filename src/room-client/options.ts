@@ -21,7 +21,7 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
   readonly url: string
   /** The id of the signed-in user. Each user has separate data. Default: none, for a guest. */
   readonly user?: string | undefined
-  /** Returns the token for a connection. If it fails, the client retries, and `onError` or the console gets the error. */
+  /** Returns the token for a connection. If it fails, the client retries. `onError` or the console gets the error. */
   readonly credentials?: string | ((request: CredentialsRequest) => string | Promise<string>)
   /** Returns the storage with this name, such as `indexedDbStorage`. */
   readonly storage: (name: string) => Storage
@@ -37,7 +37,7 @@ export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError'
 
 /** The argument of a client's `credentials` function. */
 export interface CredentialsRequest extends RoomAddress {
-  /** The name to issue the token for: `user:device`, with the user URL-encoded. It is the same for all rooms and tabs. */
+  /** The name to issue the token for: `user:device`, with the user URL-encoded. All rooms and tabs share it. */
   readonly replica: string
   /** The reason why the server refused the last attempt. If it is set, fetch a new token. */
   readonly refusal: string | undefined
@@ -66,7 +66,7 @@ export function checkClientOptions(options: AnyOptions): void {
   const { url, user, credentials, storage, paths } = options ?? {}
   checkUrl(url)
   invariant(user === undefined || isUser(user), 'argument', () => {
-    return `roomClient: user must be an id of 1 to ${userLengthMax} characters after URL encoding, got ${show(user)}. Omit it for a guest.`
+    return `roomClient: user must be an id of 1 to ${userLengthMax} URL-encoded characters, got ${show(user)}.`
   })
   invariant(typeof storage === 'function', 'argument', () => {
     return `roomClient: storage must be a function, such as indexedDbStorage without a call, got ${show(storage)}.`
@@ -99,7 +99,8 @@ function checkPath(path: string, given: PathOptions<Schema>): void {
 
 function checkUrl(url: unknown): void {
   invariant(typeof url === 'string' && /^[^?#]+$/.test(url), 'argument', () => {
-    return `roomClient: url must be an address without a query, such as "wss://shop.example", got ${show(typeof url === 'string' ? publicAddress(url) : url)}.`
+    const shown = show(typeof url === 'string' ? publicAddress(url) : url)
+    return `roomClient: url must be an address without a query, such as "wss://shop.example", got ${shown}.`
   })
 }
 

@@ -1,8 +1,8 @@
 /**
  * This tab's part in a sign-in: it joins the other tabs, edits the list of rooms, and follows a sign-out.
  *
- * A tab holds a shared lock while it may write. It agrees to a sign-out by pausing its stores and releasing that lock, so
- * a tab that is gone agrees too. It then joins again, which waits until the sign-out has been decided.
+ * A tab holds a shared lock while it may write. It agrees to a sign-out by pausing its stores and releasing that lock,
+ * so a tab that is gone agrees too. It then joins again, which waits until the sign-out has been decided.
  */
 
 import { forgetTabId } from '../adapters/storage/tab-id'

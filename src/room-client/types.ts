@@ -50,7 +50,7 @@ export interface WatchedRoom<S> {
   readonly subscribe: (listener: (state: RoomState<S>) => void) => () => void
 }
 
-/** The state of a room: `opening` until `settled` resolves, then `open` with its `store`, or `failed` with an `error`. */
+/** The state of a room: `opening` until `settled` resolves, then `open` with a `store`, or `failed`. */
 export type RoomState<S> =
   | { readonly kind: 'opening'; readonly store?: undefined; readonly settled: Promise<void> }
   | { readonly kind: 'open'; readonly store: Store<S> }
