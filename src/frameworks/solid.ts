@@ -123,8 +123,8 @@ export function createStatus(store: AnyStatus | (() => AnyStatus)): () => unknow
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { createRoom } from 'meldkit/solid'
  *
- * function createEvent<S>(events: RoomPath<S>, props: { id: string }) => createRoom(events, () {
- *   return props.id)
+ * function createEvent<S>(events: RoomPath<S>, props: { id: string }) {
+ *   return createRoom(events, () => props.id)
  * }
  * ```
  *

@@ -121,8 +121,8 @@ export function useStatus(store: MaybeRefOrGetter<AnyStatus>): ComputedRef<unkno
  * import type { RoomPath } from 'meldkit/rooms/client'
  * import { useRoom } from 'meldkit/vue'
  *
- * function useEvent<S>(events: RoomPath<S>, props: { id: string }) => useRoom(events, () {
- *   return props.id)
+ * function useEvent<S>(events: RoomPath<S>, props: { id: string }) {
+ *   return useRoom(events, () => props.id)
  * }
  * ```
  *
