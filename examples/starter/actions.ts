@@ -23,7 +23,7 @@ export const actions = actionsOf<typeof schema, string>(schema)({
     for (const id of seats) {
       const { by, until = 0 } = value.seats.get(id) ?? {}
       if (by !== user || until <= now) throw new Error(`You no longer hold seat ${id}`)
-      edit.seats.set(id, { by })
+      edit.seats.set(id, {})
     }
     edit.orders.set(`${value.orders.size + 1}`, { by: user, seats, total: seats.length * price })
   }),

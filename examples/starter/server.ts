@@ -6,7 +6,7 @@ import { rooms } from 'meldkit/rooms'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { checkToken, issueToken } from 'meldkit/store'
 import { actions } from './actions'
-import { rules, schema, shows } from './schema'
+import { listSchema, rules, schema } from './schema'
 
 const { PORT = '8080', PASSWORD = 'open sesame' } = process.env
 const db = new ClassicLevel('data')
@@ -15,30 +15,41 @@ await db.put('secret', secret)
 
 const app = express().use(express.json(), express.static('build/public'))
 app.get('/', (_, response) => response.sendFile('index.html', { root: '.' }))
-// Put your own accounts here. A token is valid for one device of one user.
 app.post('/sign-in', async (request, response) => {
-  const { user = '', device = '', password } = request.body ?? {}
-  const name = `${user}:${device}`
-  if (password !== PASSWORD || !/^[\p{L}\d ]{1,30}:[\w-]{1,40}$/u.test(name)) return response.sendStatus(401)
-  return response.json({ name, token: await issueToken(secret, { name, expiresIn: '12h', claims: { user } }) })
+  const { user, password } = request.body ?? {} // put your own accounts here
+  if (password !== PASSWORD || typeof user !== 'string' || !/^[\w ]{1,20}$/.test(user)) return response.sendStatus(401)
+  return response.json({ user, token: await issueToken(secret, { name: encodeURIComponent(user), expiresIn: '12h' }) })
 })
 
 const http = createServer(app)
+const lists = await rooms(listSchema, {
+  server: http,
+  path: '/lists',
+  exists: room => room === 'all',
+  storage: () => levelStorage(db.sublevel('list')),
+  authorize: () => ({}), // everyone reads it, and only this server writes it
+})
+const { events } = await lists.open('all')
+events.change(edit => {
+  if (!edit.has('jazz')) edit.set('jazz', { title: 'Jazz night', date: new Date('2030-05-10T20:00Z') })
+  if (!edit.has('opera')) edit.set('opera', { title: 'Opera night', date: new Date('2030-06-14T19:00Z') })
+})
 const server = await rooms(schema, {
   server: http,
-  path: '/rooms',
+  path: '/events',
   rules,
   actions,
-  exists: room => shows.includes(room),
-  storage: room => levelStorage(db.sublevel(room)),
-  async authorize(request) {
-    // Guests change nothing, and do not receive deleted text.
-    if (request.credentials === '' && !request.name.includes(':')) return { history: false }
-    const granted = await checkToken(secret, request, ({ user, exp }) => {
-      return { user, until: exp * 1000, write: ['note', 'here'], actions: true }
+  exists: room => events.value.has(room),
+  storage: room => levelStorage(db.sublevel(`event-${room}`)),
+  async authorize({ name, credentials }) {
+    const [id = ''] = name.split(':') // a replica is named `user:device`
+    if (id === '') return { history: false } // guests change nothing, and do not receive deleted text
+    const granted = await checkToken(secret, { name: id, credentials }, ({ exp }) => {
+      return { user: decodeURIComponent(id), until: exp * 1000, write: ['note', 'here'], actions: true }
     })
     return typeof granted === 'string' ? { refuse: 'Sign in again', retry: false } : granted
   },
 })
 http.listen(Number(PORT), '127.0.0.1', () => console.log(`Open http://127.0.0.1:${PORT}. Password: ${PASSWORD}`))
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close().then(() => process.exit()))
+const stop = () => Promise.all([server.close(), lists.close()]).then(() => process.exit())
+process.once('SIGINT', stop).once('SIGTERM', stop)

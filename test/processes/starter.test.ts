@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { build } from 'esbuild'
-import { chromium as engine, type Page } from 'playwright'
+import { type BrowserContext, chromium as engine, type Page, type WebSocketRoute } from 'playwright'
 import { expect, onTestFinished, test } from 'vitest'
 import { chromium, launchOptions } from '../../scripts/chromium.mjs'
 import { distName, entries } from '../../scripts/entries.mjs'
@@ -47,7 +47,7 @@ async function install(): Promise<string> {
 const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
 
 test.skipIf(isMissing || process.platform === 'win32')(
-  'two users hold and order seats, a guest watches, and the server restarts',
+  'users choose events, order seats in private, work offline and sign out, while the server restarts',
   { timeout: 300_000 },
   async () => {
     const [folder, [port]] = await Promise.all([install(), freePorts(1)])
@@ -71,10 +71,23 @@ test.skipIf(isMissing || process.platform === 'win32')(
     onTestFinished(() => browser.close())
     const errors: unknown[] = []
     const says = (page: Page, text: string) => expect.poll(() => page.locator('main').innerText()).toContain(text)
-    async function visit(user?: string, room = 'jazz'): Promise<Page> {
-      const page = await browser.newPage()
+    async function open(context: BrowserContext): Promise<Page> {
+      const page = await context.newPage()
       page.on('pageerror', error => errors.push(error))
-      await page.goto(`http://127.0.0.1:${port}/?room=${room}`)
+      await page.goto(`http://127.0.0.1:${port}/`)
+      await says(page, 'Choose an event')
+      await page.click('a:has-text("Jazz night")')
+      return page
+    }
+    /** The sockets of Ann's browser, which can be cut while pages still load. */
+    const line = { isCut: false, sockets: [] as WebSocketRoute[] }
+    async function visit(user?: string): Promise<Page> {
+      const context = await browser.newContext()
+      if (user === 'Ann')
+        await context.routeWebSocket(/./, socket =>
+          line.isCut ? socket.close() : line.sockets.push(socket.connectToServer()),
+        )
+      const page = await open(context)
       if (user === undefined) return page
       await page.fill('[name=user]', user)
       await page.fill('[name=password]', 'open sesame')
@@ -100,10 +113,16 @@ test.skipIf(isMissing || process.platform === 'win32')(
     await seat(ann, '40-50 held').click()
     await seat(bob, '40-50 free').click()
     await says(ann, 'Order for $50')
+    const frames: string[] = []
+    bob.on('websocket', socket => socket.on('framereceived', ({ payload }) => frames.push(payload.toString())))
+    await bob.reload()
+    await says(bob, 'Order for $25')
     await ann.click('text=Order for')
     await says(ann, 'Order 1: 1-1, 1-2 for $50')
     await seat(guest, '1-2 sold').waitFor()
     await says(guest, '1997 free')
+    await says(bob, '1997 free')
+    expect([frames.length > 0, frames.join().includes('total')]).toEqual([true, false])
 
     async function stop(child: ChildProcess): Promise<void> {
       child.kill('SIGKILL')
@@ -128,7 +147,38 @@ test.skipIf(isMissing || process.platform === 'win32')(
     await start('node build/server.js')
     await seat(ann, '2-1 free').waitFor()
     await says(ann, '1997 free')
-    await says(await visit(undefined, 'cellar'), 'there is no such room')
+    expect(await bob.locator('aside').innerText()).not.toContain('Order 1')
+
+    // Offline, Ann writes in one event and reloads in another. She cannot sign out until that change is sent.
+    await says(ann, 'Online')
+    line.isCut = true
+    await Promise.all(line.sockets.map(socket => socket.close()))
+    await says(ann, 'Offline')
+    await ann.fill('textarea', 'see you at the opera')
+    await says(ann, 'Unsent changes in jazz')
+    await ann.reload()
+    await says(ann, 'Order 1: 1-1, 1-2 for $50')
+    await ann.click('a:has-text("Opera night")')
+    await ann.reload()
+    await says(ann, 'Unsent changes in jazz')
+    expect([await ann.innerText('h1'), await ann.inputValue('textarea')]).toEqual(['Opera night', ''])
+    const question = ann.waitForEvent('dialog').then(async dialog => [dialog.message(), await dialog.dismiss()])
+    await ann.click('text="Sign out"')
+    expect(await question).toEqual(['Discard unsent changes?', undefined])
+    line.isCut = false
+    await expect.poll(() => guest.inputValue('textarea')).toBe('see you at the opera')
+    await expect.poll(() => ann.locator('header').innerText()).not.toContain('Unsent')
+
+    // Signing out ends the session in both of her tabs, and deletes her data.
+    const tab = await open(ann.context())
+    await says(tab, 'Order 1')
+    const stored = () =>
+      tab.evaluate('indexedDB.databases().then(all => JSON.stringify([all, localStorage, sessionStorage]))')
+    expect(await stored()).toContain('Ann')
+    await ann.click('text="Sign out"')
+    for (const page of [ann, tab]) await page.locator('text="Sign in"').waitFor()
+    await says(tab, '1997 free')
+    expect([await stored(), await tab.locator('aside').innerText()].join()).not.toMatch(/Ann|Order 1/)
     expect(errors).toEqual([])
   },
 )
