@@ -104,7 +104,10 @@ async function withServer(
   run: (port: number, cpu: () => Promise<number>) => Promise<void>,
 ): Promise<void> {
   const server = start('serve', rows)
-  await run(await answerOf(server), () => server.send('cpu') && (answerOf<number>(server) as never))
+  await run(await answerOf(server), () => {
+    server.send('cpu')
+    return answerOf(server)
+  })
   server.disconnect()
 }
 

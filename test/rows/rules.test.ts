@@ -3,7 +3,7 @@
 import { addWinsSet, eventual, lwwMap, pnCounter, quorum, session, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
 import { open, rulesOf } from 'meldkit/store'
-import { describe, expect, test } from 'vitest'
+import { assert, describe, expect, test } from 'vitest'
 import { story } from '../outbox/stories'
 import { authorize, contains, keysOf, rowStory, rules, schema } from './stories'
 
@@ -189,12 +189,11 @@ describe('a read rule', () => {
         ['ann', 'bob'].map(replica => w.open(fields, { replica, peers: [w.at.line()] })),
       )
       await w.pass(1000)
-      const { token } = ann!.visits.change(visits => visits.increment()) as never
       ann!.cards.change(cards => cards.at('1').owner.set('ann'))
-      const read = await w.wait(ann!.visits.read({ token }))
-      expect(await w.wait(bob!.visits.read({ token: (read as { token: never }).token, deadline: '5s' }))).toMatchObject(
-        { kind: 'ok' },
-      )
+      const read = await w.wait(ann!.visits.read())
+      assert(read.kind === 'ok')
+      const other = await w.wait(bob!.visits.read({ token: read.value.token, deadline: '5s' }))
+      expect([other.kind, bob!.cards.value.size]).toEqual(['ok', 0])
     }),
   )
 })
@@ -245,10 +244,12 @@ describe('a write rule', () => {
   })
 })
 
+const allow = (): boolean => true
+
 test.each([
   [{ set: eventual(addWinsSet()) }, { write: () => true }, 'it is not a map'],
-  [{ set: quorum(lwwMap()) }, { read: () => true }, 'it is not an eventual, causal or strong'],
-  [{ set: eventual(withInitial(lwwMap<number>(), { a: 1 })) }, { read: () => true }, 'it has initial content'],
+  [{ set: quorum(lwwMap()) }, { read: allow }, 'it is not an eventual, causal or strong'],
+  [{ set: eventual(withInitial(lwwMap<number>(), { a: 1 })) }, { read: allow }, 'it has initial content'],
   [{ set: eventual(lwwMap()) }, { raed: () => true }, 'must be the functions read and write, got "raed"'],
   [{ set: eventual(lwwMap()) }, { read: undefined }, 'must be the functions read and write'],
 ])('rulesOf refuses row rules that could not work: %#', (fields, set, message) => {

@@ -50,7 +50,7 @@ export interface RowStory extends Story {
   readonly client: (user: string, options?: OpenOptions) => Promise<Client>
 }
 
-export const authorize: OpenOptions['authorize'] = (_, { name }) => {
+export const authorize: NonNullable<OpenOptions['authorize']> = (_, { name }) => {
   const id = name.replace(/\W.*/, '')
   return { write: true, user: id === 'admin' ? { id, isAdmin: true } : { id } }
 }
