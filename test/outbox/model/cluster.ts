@@ -4,26 +4,49 @@
 import { causal, eventual, type OperationId } from 'meldkit'
 import { type UndoHandle, undoOf } from 'meldkit/edit'
 import type { RoomServer } from 'meldkit/rooms'
-import { type Receipt, rulesOf, type Store } from 'meldkit/store'
+import { type Receipt, type RowFilter, type Rows, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
 import { feedTable } from '../../rooms/feed-table'
 import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
-import { type Change, type History, type Life, rolesOf } from './history'
-import { kinds } from './kinds'
+import { type Change, createdKeys, type History, keyOf, type Life, rolesOf } from './history'
+import { kinds, type Traits } from './kinds'
+import { rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
-import { isBad } from './tokens'
+import { isBad, valueText } from './tokens'
 
 /** A store whose fields are known only at run time. */
-export type AnyStore = Pick<Store<unknown>, 'status' | 'receipt' | 'synced' | 'close' | 'permit'> & {
+export type AnyStore = Pick<
+  Store<unknown>,
+  'status' | 'receipt' | 'synced' | 'close' | 'permit' | 'export' | 'subscribe'
+> & {
   readonly transaction: (of: DataClass, recipe: (edits: Record<string, never>) => void) => Receipt
 }
 
 interface Handle {
   readonly value: never
   readonly change: (recipe: (edit: never) => void) => Receipt
+  readonly rows: (filter: RowFilter) => Subscription['handle']
+}
+
+interface Interest {
+  readonly field: string
+  readonly filter: RowFilter
+}
+
+interface Subscription extends Interest {
+  readonly handle: RowsHandle<Rows<ReadonlyMap<string, unknown>>>
+  /** The last value that the listener knows. */
+  readonly told: { value: unknown }
+  readonly end: () => void
+}
+
+/** Receives what the stores of a user show. */
+export interface Witness {
+  readonly observe: (running: Running) => void
+  readonly scan: (user: string, where: string, text: string) => void
 }
 
 export const handleOf = (store: AnyStore, field: string): Handle => Reflect.get(store, field)
@@ -33,6 +56,7 @@ export interface Running {
   readonly store: AnyStore
   readonly fields: readonly Field[]
   readonly undo: Partial<Record<DataClass, UndoHandle>>
+  subscriptions: readonly Subscription[]
 }
 
 export interface Device extends User {
@@ -73,6 +97,11 @@ export class Cluster {
   readonly table = feedTable<Record<string, unknown>>([])
   serverVersion = 1
   isEnding = false
+  witness: Witness | undefined
+  /** Connects different users. */
+  readonly hub: Channel
+  /** The filters of each tab, which outlast a reload. */
+  private readonly interests = new Map<string, readonly Interest[]>()
   private readonly schemas = new Map<number, object>()
   /** The user behind each replica name that has connected. */
   private readonly names = new Map<string, string>()
@@ -84,6 +113,7 @@ export class Cluster {
   ) {
     const names = serversOf(schedule.topology)
     const stream = world.relay()
+    this.hub = world.channel()
     let calls = 0
     const failAt = (place: number) => () => (++calls % 11 === place ? Promise.reject(new Error(feedFault)) : undefined)
     Object.assign(this.table.faults, { before: failAt(3), after: failAt(7) })
@@ -169,7 +199,13 @@ export class Cluster {
     if (!isServer(by)) return use(this.tabs.get(by)!)
     const { life, store, rooms, version } = this.servers.get(by)!.running!
     const room = rooms && ((await this.world.wait(rooms.open('doc'))) as unknown as AnyStore)
-    const result = await use({ life, store: (room ?? store)!, fields: this.fieldsOf(version), undo: {} })
+    const result = await use({
+      life,
+      store: (room ?? store)!,
+      fields: this.fieldsOf(version),
+      undo: {},
+      subscriptions: [],
+    })
     room?.close().catch(error => this.history.find('error', `closing the room: ${error}`))
     return result
   }
@@ -177,7 +213,7 @@ export class Cluster {
   async permit(user: string, role: Role): Promise<void> {
     this.history.grants.push({ user, role, fromMs: this.world.now() })
     for (const { running } of this.servers.values()) {
-      await running?.rooms?.reauthorize({ user })
+      await running?.rooms?.reauthorize({ user: this.schedule.hasRows ? { name: user } : user })
       for (const [name, owner] of this.names)
         try {
           if (owner === user) running?.store?.permit(name, this.permissionsOf(user, running.version))
@@ -185,6 +221,33 @@ export class Cluster {
           if (!/no peer .* is connected/.test(String(error))) throw error
         }
     }
+  }
+
+  subscribe(running: Running, field: string, given: RowFilter): void {
+    const { by, user } = running.life
+    const keys = given.keys?.length === 0 ? createdKeys(this.history, field).slice(-3) : []
+    for (const key of keys) this.history.toldKeys.add(keyOf(user, key))
+    const interest = { field, filter: keys.length > 0 ? { keys } : given }
+    this.interests.set(by, [...(this.interests.get(by) ?? []), interest])
+    this.listen(running, interest)
+  }
+
+  unsubscribe(by: string, name: string): void {
+    const others = <Each extends Interest>(all: readonly Each[] = []) => all.filter(({ field }) => field !== name)
+    this.interests.set(by, others(this.interests.get(by)))
+    const running = this.tabs.get(by)
+    if (running === undefined) return
+    for (const { field, end } of running.subscriptions) if (field === name) end()
+    running.subscriptions = others(running.subscriptions)
+  }
+
+  private listen(running: Running, { field, filter }: Interest): void {
+    const handle = handleOf(running.store, field).rows(filter)
+    const told: Subscription['told'] = { value: handle.value }
+    const end = handle.subscribe(value => {
+      told.value = value
+    })
+    running.subscriptions = [...running.subscriptions, { field, filter, handle, told, end }]
   }
 
   /** Records what a receipt says about a change. */
@@ -199,6 +262,7 @@ export class Cluster {
         }
         const isProvisional = hasEdge(this.schedule) && level === 'accepted' && kind === 'ok'
         const reason = kind === 'failed' ? outcome.reason : ''
+        if (to.user !== 'server') this.witness?.scan(to.user, 'a receipt', reason)
         change.answers.push({ level, kind, reason, isProvisional, to, atMs: this.world.now() })
         this.history.log(`  ${to.by} is told: #${change.number} ${level} ${kind}`)
         this.history.count(`receipt ${kind}${to === change.life ? '' : ' in a later store'}`)
@@ -216,16 +280,17 @@ export class Cluster {
   }
 
   /** Lists may name only fields of the server's schema. */
-  private permissionsOf(user: string, version: number) {
-    const { read, write } = this.roleOf(user)
+  private permissionsOf(name: string, version: number) {
+    const { read, write, teams } = this.roleOf(name)
+    const user = this.schedule.hasRows ? { name, ...(teams && { teams }) } : name
     const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(version))
-    const history = !this.devices.get(user)!.lacksHistory
+    const history = !this.devices.get(name)!.lacksHistory
     return { user, history, write: write ? known(write) : true, ...(read && { read: known(read) }) }
   }
 
   private async startServer(by: string): Promise<void> {
     const { world, history, serverVersion: version } = this
-    const { topology } = this.schedule
+    const { topology, hasRows } = this.schedule
     const server = this.servers.get(by)!
     const { disk, address, lines } = server
     const schema = this.schemaOf(version)
@@ -235,8 +300,16 @@ export class Cluster {
     ]
     const isLax = topology === 'lax edge' && by !== 'server'
     const ruled = this.fieldsOf(1).filter(({ kind }) => kinds[kind]!.isRuled && !isLax)
+    const rowRules = this.fieldsOf(1)
+      .filter(({ kind }) => kinds[kind]!.hasRows)
+      .map(field => [field.name, rowRulesOf(history, world.now, field, isLax)])
+    // An edge needs `forward` to receive all rows. Its server then skips the rules, and calls only `canApply`.
+    const isAboveEdge = hasEdge(this.schedule) && by === 'server'
+    const canApply = ({ data, value }: { data: readonly string[]; value: Readonly<Record<string, unknown>> }) =>
+      !ruled.some(({ name, kind }) => data.includes(name) && kinds[kind]!.tokens(value[name] as never).some(isBad))
     const common = {
-      rules: rulesOf(schema as never, Object.fromEntries(ruled.map(ruleOf)) as never),
+      rules: rulesOf(schema as never, Object.fromEntries([...ruled.map(ruleOf), ...rowRules]) as never),
+      ...(hasRows && isAboveEdge && { canApply }),
       onError(error: unknown) {
         // Members never decide differently, unless one has lost its holds.
         const mayDispute = topology === 'relay' || history.losses.some(({ isCrash }) => !isCrash)
@@ -245,7 +318,7 @@ export class Cluster {
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }
-    const life: Life = { by, user: 'server', survives: true, isLast: this.isEnding, rejections: [] }
+    const life: Life = { by, user: 'server', version, survives: true, isLast: this.isEnding, rejections: [] }
     if (!topology.startsWith('rooms')) {
       const members = topology === 'members' ? serversOf(topology) : [topology === 'relay' ? by : 'server']
       const store = await world.open(schema, {
@@ -254,7 +327,7 @@ export class Cluster {
         onRefused: (peer, reason) => history.log(`  ${by} and ${peer}: refused, ${reason}`),
         onRejected: ({ reason }) => history.log(`  ${by}: onRejected ${reason}`),
         authorize: (_, { name, credentials }) => {
-          if (credentials === 'server') return hasEdge(this.schedule) && by === 'server' ? { write: true } : true
+          if (credentials === 'server') return isAboveEdge ? { write: true, ...(hasRows && { forward: true }) } : true
           this.names.set(name, credentials)
           return this.permissionsOf(credentials, version)
         },
@@ -277,17 +350,20 @@ export class Cluster {
 
   private async startTab(by: string): Promise<void> {
     const { world, history } = this
-    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version } = this.devices.get(userOf(by))!
-    const life: Life = { by, user, survives: true, isLast: this.isEnding, rejections: [] }
+    const device = this.devices.get(userOf(by))!
+    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version, onDemand } = device
+    const life: Life = { by, user, version, survives: true, isLast: this.isEnding, rejections: [] }
     const refusals = new Set<string>()
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
-      peers: [channel, ...(lines[Number(by.at(-1)) - 1] ?? [])],
+      ...(onDemand?.[0] && { onDemand }),
+      peers: [channel, ...(device.isOnHub ? [this.hub] : []), ...(lines[Number(by.at(-1)) - 1] ?? [])],
       onRefused(peer, reason) {
         if (!refusals.has(reason)) history.log(`  ${by} and ${peer}: refused, ${reason}`)
         refusals.add(reason)
       },
-      onRejected(rejection) {
+      onRejected: rejection => {
+        this.witness?.scan(user, 'a rejection', valueText(rejection))
         life.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
         if (named) named.rejection ??= { atMs: world.now(), reason: rejection.reason }
@@ -302,11 +378,16 @@ export class Cluster {
     })) as unknown as AnyStore
     const fields = this.fieldsOf(version)
     const undo: Running['undo'] = {}
+    const hasUndo = ({ isBounded, hasRows }: Traits) => !isBounded && (!hasRows || device.undoesRows)
     for (const of of ['eventual', 'causal'] as const) {
-      const names = fields.filter(field => field.of === of && !kinds[field.kind]!.isBounded).map(({ name }) => name)
+      const names = fields.filter(field => field.of === of && hasUndo(kinds[field.kind]!)).map(({ name }) => name)
       if (names.length > 0) undo[of] = undoOf(store as never, names as never[], { groupMs: undoGroupMs })
     }
-    this.tabs.set(by, { life, store, fields, undo })
+    const running: Running = { life, store, fields, undo, subscriptions: [] }
+    this.tabs.set(by, running)
+    for (const interest of this.interests.get(by) ?? []) this.listen(running, interest)
+    const { witness } = this
+    if (witness) store.subscribe(() => void (this.tabs.get(by) === running && witness.observe(running)))
     history.log(`  ${by} is ${store.status().replica}, version ${version}, storage ${store.status().storage.kind}`)
     for (const change of history.changes)
       if (change.life.by === by) this.watch(change, store.receipt(change.operation as OperationId), life)

@@ -4,10 +4,11 @@
 import { pendingChanges, type Receipt } from 'meldkit/store'
 import { randomBits } from '../../../src/lab/simulate/keyed-random'
 import { type Cluster, handleOf, type Running } from './cluster'
-import { type Change, changeText, type Effect, type History, keyOf } from './history'
+import { type Change, changeText, createdKeys, type Effect, type History, keyOf } from './history'
 import { kinds } from './kinds'
+import { recordOwners } from './row-rules'
 import type { DataClass, Field, FieldEdit } from './schedule'
-import { type Counts, countsOf, digitsOf, type Pen, tokenOf, weightOf } from './tokens'
+import { type Counts, countsOf, digitsOf, type Pen, titleOf, tokenOf, weightOf } from './tokens'
 
 /** What a pen recorded for one field. */
 interface Notes {
@@ -49,7 +50,8 @@ export class Editor {
     const [first] = edits
     if (first === undefined) return undefined
     const apply = (edit: never, { field, value, notes, isBad, edit: name }: typeof first): void =>
-      void kinds[field.kind]!.edits[name]!(edit, value, this.pen(field, notes, pick, isBad === true))
+      void kinds[field.kind]!.edits[name]!(edit, value, this.pen(running.life.user, field, notes, pick, isBad === true))
+    this.recordRows(running)
     const before = edits.map(({ field }) => countsIn(running, field))
     const receipt = this.unlessRefused(() =>
       edits.length === 1
@@ -103,6 +105,13 @@ export class Editor {
     this.history.count(direction)
   }
 
+  /** A server may check several changes as one, so only their author sees the rows in between. */
+  private recordRows({ store, fields }: Running): void {
+    for (const field of fields.filter(({ kind }) => kinds[kind]!.hasRows))
+      for (const row of (handleOf(store, field.name).value as ReadonlyMap<string, unknown>).values())
+        recordOwners(this.history, field, row)
+  }
+
   private unlessRefused(make: () => Receipt | undefined): Receipt | undefined {
     try {
       return make()
@@ -128,6 +137,7 @@ export class Editor {
       ...{ reverts, effects, answers: [], isSaved: false, shownBy: new Map() },
     }
     history.changes.push(change)
+    this.recordRows(running)
     history.log(changeText(change))
     history.count(`change in ${life.by.replace(/^\w+ /, 'tab ')}`)
     if (cluster.devices.get(life.user)?.aheadMs) history.count('change with a fast clock')
@@ -140,7 +150,7 @@ export class Editor {
     return change
   }
 
-  private pen({ name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Pen {
+  private pen(user: string, { name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Pen {
     let drawn = 0
     let parent: string | undefined
     const below = (count: number): number => randomBits(pick, field.length, drawn++) % count
@@ -179,6 +189,13 @@ export class Editor {
       slot(key) {
         notes.slot = key
         return key
+      },
+      anyRow: use => {
+        const keys = createdKeys(this.history, field).slice(-6)
+        if (keys.length === 0) return
+        const key = keys[below(keys.length)]!
+        this.history.toldKeys.add(keyOf(user, key))
+        use(key, titleOf(key))
       },
     }
   }

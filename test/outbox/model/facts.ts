@@ -54,6 +54,34 @@ export class Facts {
     ])
   }
 
+  /** Returns true if a user has written to a row. */
+  hasWrittenRow(user: string, field: string, key: string): boolean {
+    return this.history.changes.some(change => change.life.user === user && this.writesRow(change, field, key))
+  }
+
+  /** An undo may write to the rows of all changes that it may revert. */
+  writesRow(change: Change, field: string, key: string): boolean {
+    return [change, ...(change.reverts ?? [])].some(({ effects }) =>
+      effects.some(effect => effect.field === field && effect.slot === key),
+    )
+  }
+
+  /** Returns true if a read rule has hidden a row of the change from a user, between the change and `toMs`. */
+  meetsHiddenRow(change: Change, user: string, toMs = Number.POSITIVE_INFINITY): boolean {
+    return this.history.denials.some(
+      ({ atMs, field, key, ...denial }) =>
+        denial.user === user && change.atMs <= atMs && atMs <= toMs && this.writesRow(change, field, key),
+    )
+  }
+
+  /** The exception that a client restores the rows of a map only from its outbox. */
+  private mayRestore(change: Change, user: string): boolean {
+    if (!this.isAlwaysPermitted(change, user)) return false
+    if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
+    const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
+    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user)
+  }
+
   /** A list does not cover a field that the server may lack. */
   private covers(role: Role, field: string): boolean {
     return mayWrite(role, field) && (field !== 'later' || role.write === undefined)
@@ -82,8 +110,14 @@ export class Facts {
    */
   causesOf(change: Change): Change[] {
     const { creators, changes } = this.history
-    const needed = change.effects.flatMap(({ field, touches, adds, removes }) => {
-      const { hasWholeRows, isBounded } = this.traitsOf(field)
+    const needed = change.effects.flatMap(({ field, touches, adds, removes, slot }) => {
+      const { hasWholeRows, isBounded, reusesKeys } = this.traitsOf(field)
+      // Any earlier write to the key may have created the row.
+      if (reusesKeys && hasWholeRows)
+        return changes.filter(
+          other =>
+            this.writesRow(other, field, slot) && (other.life.user === change.life.user || hasEdge(this.schedule)),
+        )
       const writes = (other: Change) => other.effects.some(effect => effect.field === field)
       // A server without the field cannot restore its initial content after a rejection.
       if (isBounded || (field === 'later' && /^initial/.test(this.schedule.fields.at(-1)!.kind)))
@@ -139,6 +173,14 @@ export class Facts {
     return [...needed, ...repeated, ...losers, ...hidden, ...keepers, ...(change.reverts ?? [])].filter(
       cause => cause.number < change.number,
     )
+  }
+
+  /** Returns the other changes that may have written to the row of a token, if its key is reused. */
+  rivalsOf(field: string, token: string): Change[] {
+    const creator = this.history.creators.get(keyOf(field, token))
+    if (!this.traitsOf(field).reusesKeys || creator === undefined) return []
+    const { slot } = creator.effects.find(effect => effect.field === field)!
+    return this.history.changes.filter(other => other !== creator && this.writesRow(other, field, slot))
   }
 
   /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */
@@ -198,7 +240,7 @@ export class Facts {
   /** Returns true if the server must have the change in the end, unless it rejects it. */
   isDurable(change: Change): boolean {
     const holders = this.holdersOf(change)
-    if (this.lossesOf(change).length > 0) return holders.some(user => this.isAlwaysPermitted(change, user))
+    if (this.lossesOf(change).length > 0) return holders.some(user => this.mayRestore(change, user))
     return (
       holders.length > 0 || change.life.user === 'server' || change.answers.some(({ isProvisional }) => !isProvisional)
     )
@@ -207,12 +249,12 @@ export class Facts {
   /** The limit "A field that nobody may restore stays missing, which can split a transaction". */
   mayBeMissing(change: Change): boolean {
     if (this.lossesOf(change).length === 0 || this.isDurable(change)) return false
-    return this.schedule.users.some(({ name }) => !this.isAlwaysPermitted(change, name))
+    return this.schedule.users.some(({ name }) => !this.mayRestore(change, name))
   }
 
   /** A client with a `read` list restores dots without knowing which hidden fields they wrote, so their receipts may be `unknown`. */
   hasReadLists(): boolean {
-    return this.history.grants.some(({ role }) => role.read !== undefined)
+    return this.schedule.hasRows || this.history.grants.some(({ role }) => role.read !== undefined)
   }
 
   /**
@@ -307,7 +349,7 @@ export class Facts {
   isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
     const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
-    return this.schedule.topology === 'relay' && hasWaited && isRestricted
+    return this.schedule.topology === 'relay' && hasWaited && (isRestricted || this.schedule.hasRows === true)
   }
 
   /** Returns true if a user has connections both to an edge and to its server, at any time. */

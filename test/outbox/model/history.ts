@@ -8,6 +8,8 @@ export interface Life {
   readonly by: string
   /** The user, or `server`. */
   readonly user: string
+  /** The version of its schema. */
+  readonly version: number
   /** True while it runs, and after it has closed with its disk. */
   survives: boolean
   /** True for the last opening, when all faults are long over. */
@@ -69,6 +71,16 @@ export interface Loss {
   readonly atMs: number
   readonly keptMs: number
   readonly isCrash: boolean
+  /** The changes that were surely still in an outbox. */
+  readonly pending?: readonly string[]
+}
+
+/** A read rule hid a row from a user. */
+export interface Denial {
+  readonly user: string
+  readonly field: string
+  readonly key: string
+  readonly atMs: number
 }
 
 export interface Grant {
@@ -111,6 +123,11 @@ export interface History {
   readonly parents: Map<string, Set<string>>
   /** The change that first wrote a token, by `keyOf`. */
   readonly creators: Map<string, Change>
+  /** The owners of the rows that have shown a token, by `keyOf`. */
+  readonly owners: Map<string, Set<string>>
+  readonly denials: Denial[]
+  /** The keys that a user has been told outside of the store, by `keyOf(user, key)`. */
+  readonly toldKeys: Set<string>
   readonly findings: Finding[]
   /** How often each feature, fault and limit occurred. */
   readonly statistics: Map<string, number>
@@ -129,6 +146,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
   const history: History = {
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
+    ...{ owners: new Map(), denials: [], toldKeys: new Set() },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, text) {
@@ -139,6 +157,13 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
   }
   return history
 }
+
+/** Returns the keys of the rows that have a title. */
+export const createdKeys = ({ changes }: History, name: string): string[] => [
+  ...new Set(
+    changes.flatMap(({ effects }) => effects.flatMap(({ field, slot }) => (field === name && slot[2] ? slot : []))),
+  ),
+]
 
 export const mayRead = ({ read }: Role, field: string): boolean => read?.includes(field) ?? true
 export const mayWrite = (role: Role, field: string): boolean =>
@@ -154,9 +179,9 @@ export function rolesOf({ grants }: History, user: string, fromMs: number, toMs 
 }
 
 export function changeText({ number, life, effects, reverts, operation }: Change): string {
-  const parts = effects.map(({ field, adds, removes, touches }) =>
+  const parts = effects.map(({ field, adds, removes, touches, slot }) =>
     [
-      field,
+      slot ? `${field}/${slot}` : field,
       ...adds.map(token => `+${token}`),
       ...removes.map(token => `-${token}`),
       ...touches.map(token => `~${token}`),

@@ -24,6 +24,7 @@ import {
   withInitial,
 } from 'meldkit'
 import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
+import { cardKinds, slotKinds } from './row-kinds'
 import { digitsIn, initialToken, type Pen, tokenLength, tokensIn } from './tokens'
 
 /** The merge rules that the oracle must know. */
@@ -44,6 +45,10 @@ export interface Traits {
   readonly isOrdered?: boolean
   /** An undo is partial, so the field has no undo history. */
   readonly isBounded?: boolean
+  /** It has rules per row, and may load on demand. */
+  readonly hasRows?: boolean
+  /** Several users create and delete the same keys, so no token stands for a row. */
+  readonly reusesKeys?: boolean
 }
 
 export interface Kind extends Traits {
@@ -325,4 +330,6 @@ export const kinds: Readonly<Record<string, Kind>> = {
   ),
   tree: nodes(undefined),
   keptTree: nodes('keep'),
+  ...cardKinds,
+  ...slotKinds,
 }

@@ -7,7 +7,7 @@ import { Facts } from './facts'
 import { type Change, changeText, type Effect, type History, keyOf } from './history'
 import type { Schedule } from './schedule'
 import { hasEdge } from './schedule'
-import { type Counts, initialToken, isBad, isDigit } from './tokens'
+import { type Counts, deletion, initialToken, isBad, isDigit } from './tokens'
 
 type Fate = 'yes' | 'no' | 'open'
 
@@ -161,6 +161,7 @@ class Oracle {
     )
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
+    else if (facts.meetsHiddenRow(change, life.user, failure.atMs)) history.count('rejected edit of a hidden row')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
@@ -399,7 +400,16 @@ class Oracle {
       const creator = history.creators.get(keyOf(field, parent))
       return (creator && !this.isSure(creator)) || facts.changesThat('removes', field, parent).some(this.isPossible)
     }
-    return isRemoved(token) || facts.ancestorsOf(field, token).some(mayLack) || this.mayBeOverwritten(field, token)
+    const deletes = ({ effects }: Change) => effects.some(each => each.field === field && each.touches[0] === deletion)
+    const isRowDeleted =
+      facts.traitsOf(field).hasWholeRows &&
+      facts.rivalsOf(field, token).some(each => this.isPossible(each) && (each.reverts || deletes(each)))
+    return (
+      isRowDeleted ||
+      isRemoved(token) ||
+      facts.ancestorsOf(field, token).some(mayLack) ||
+      this.mayBeOverwritten(field, token)
+    )
   }
 
   /**
@@ -458,6 +468,7 @@ class Oracle {
     if (facts.mayBeRestoredUnseen(remover, field, token) || this.undoesOnlyRepeat(field, token, remover)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
     if (!facts.traitsOf(field).keeps) return true
+    if (facts.rivalsOf(field, token).some(other => mayOutlast(other) || !this.isSure(other))) return false
     const family = [token, ...facts.ancestorsOf(field, token)]
     const isRelated = (touched: string): boolean =>
       [touched, ...facts.ancestorsOf(field, touched)].some(each => family.includes(each))

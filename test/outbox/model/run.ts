@@ -2,6 +2,7 @@
 // history.
 
 import type { OperationId } from 'meldkit'
+import { pendingChanges } from 'meldkit/store'
 import type { Disk } from '../world/disk'
 import { inWorld, type World } from '../world/world'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
@@ -17,10 +18,12 @@ import {
   otherVerdicts,
   rolesOf,
 } from './history'
+import { kinds } from './kinds'
 import { judge } from './oracle'
+import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
 import { hasEdge, serversOf } from './schedule'
-import { type Counts, initialToken, isBad, tokenPattern } from './tokens'
+import { type Counts, initialToken, isBad, tokenPattern, valueText } from './tokens'
 
 /** The time that stores get to recover. It covers the 30 s that a failed repair may wait. */
 const patienceMs = 45_000
@@ -29,13 +32,14 @@ const eventsMax = 7000
 /** A frame that was sent under an earlier role arrives within this time. */
 const inFlightMs = 1000
 
-/** A value as text. The rights of a bounded counter and the ids of a tree are part of it. */
-const valueText = (value: unknown): string =>
-  JSON.stringify(value, (_, part) => (part instanceof Map || part instanceof Set ? [...part].sort() : part))
+const textIn = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
 
 class Run {
   private readonly cluster: Cluster
   private readonly editor: Editor
+  private readonly rows: RowChecks | undefined
+  /** The rows that a user's only tab showed when it closed offline. */
+  private readonly offlineRows = new Map<string, string>()
   private backup: { readonly disk: Disk; readonly atMs: number } | undefined
   /** The value of each field when its tokens were last recorded. */
   private readonly observed = new WeakMap<object, unknown>()
@@ -49,6 +53,11 @@ class Run {
     this.editor = new Editor(this.cluster, history, world.now)
     for (const { name, lines } of this.cluster.devices.values())
       for (const line of lines.flat()) line.onFrame = frame => this.checkFrame(name, frame)
+    if (!schedule.hasRows) return
+    const rows = new RowChecks(schedule, this.cluster, history, world.now)
+    this.rows = this.cluster.witness = rows
+    for (const { name, disk } of this.cluster.devices.values())
+      disk.onWrite = bytes => rows.scan(name, 'a record', textIn(bytes))
   }
 
   /** @param until ends the run at the first finding of this kind. */
@@ -60,6 +69,15 @@ class Run {
     await this.startServers()
     // If its transport declares no role, a new edge acts as the only server until it has met its own.
     if (hasEdge(schedule) && !schedule.hasRoles) await this.world.pass(100)
+    // Only a server tells a store who its user is. Until then it trusts its peers.
+    for (const { name, isOnHub } of schedule.users) {
+      if (!isOnHub) continue
+      cluster.hub.cut(`${name} 1`)
+      await cluster.start(`${name} 1`)
+      await this.world.pass(500)
+      cluster.hub.heal(`${name} 1`)
+      history.count('users on one hub')
+    }
     for (const step of schedule.steps) {
       if (isOver()) return
       await this.take(step)
@@ -77,7 +95,9 @@ class Run {
       for (const { name } of server.fields) history.log(`${name} = ${valueText(handleOf(server.store, name).value)}`)
       return new Map<string, Counts>(server.fields.map(field => [field.name, countsIn(server, field)]))
     })
-    if (!history.statistics.has(disputed)) judge(schedule, history, end)
+    if (history.statistics.has(disputed)) return
+    judge(schedule, history, end)
+    this.rows?.checkSplits(end)
   }
 
   private async startServers(): Promise<void> {
@@ -91,6 +111,7 @@ class Run {
   private async take(step: Step): Promise<void> {
     const { world, cluster, history, editor } = this
     const device = cluster.devices.get('user' in step ? step.user : 'by' in step ? userOf(step.by) : '')
+    if (step.do !== 'start' && step.do !== 'wait') this.offlineRows.clear()
     switch (step.do) {
       case 'change':
         // An edit does not end an outage.
@@ -100,10 +121,13 @@ class Run {
       case 'redo':
         return cluster.with(step.by, running => editor.cross(running, step.do, step.of))
       case 'start':
-        return cluster.start(step.by)
+        await cluster.start(step.by)
+        return this.checkOfflineRows(step.by)
       case 'close':
       case 'leave':
       case 'crash':
+        if (step.do !== 'crash' && device?.isCut && device.tabs === 1 && !device.isOnHub && cluster.isRunning(step.by))
+          this.offlineRows.set(step.by, this.rowsText(step.by))
         return cluster.end(step.by, step.do)
       case 'wait':
         return world.pass(step.ms)
@@ -132,6 +156,7 @@ class Run {
         ;(device ?? cluster.servers.get(step.user))!.disk.delayMs = step.ms
         return
       case 'permit':
+        if (String(step.role.teams) !== String(cluster.roleOf(step.user).teams)) history.count('new teams')
         if (step.role.read) history.count('read list')
         return cluster.permit(step.user, step.role)
       case 'upgrade':
@@ -139,6 +164,11 @@ class Run {
         if (device) device.version = 2
         else cluster.serverVersion = 2
         return cluster.start(step.by)
+      case 'subscribe':
+        if (device!.onDemand?.includes(step.field)) history.count('rows on demand')
+        return cluster.with(step.by, running => cluster.subscribe(running, step.field, step.filter))
+      case 'unsubscribe':
+        return cluster.unsubscribe(step.by, step.field)
       case 'back up':
         this.backup = { disk: cluster.servers.get('server')!.disk.copy(), atMs: world.now() }
         return
@@ -149,10 +179,25 @@ class Run {
     }
   }
 
+  private rowsText(by: string): string {
+    const { store, fields } = this.cluster.tabs.get(by)!
+    return valueText(fields.filter(({ kind }) => kinds[kind]!.hasRows).map(({ name }) => handleOf(store, name).value))
+  }
+
+  private checkOfflineRows(by: string): void {
+    const before = this.rows && this.offlineRows.get(by)
+    if (before === undefined) return
+    this.history.count('rows after an offline reload')
+    if (before !== this.rowsText(by))
+      this.history.find('lost', `${by} had ${before}, and has ${this.rowsText(by)} after an offline reload`)
+  }
+
   private async replaceDisk(disk: Disk, keptMs: number, what: string): Promise<void> {
     await this.cluster.end('server', 'crash')
     this.cluster.servers.get('server')!.disk = disk
-    this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false })
+    const offline = [...this.cluster.tabs.values()].filter(({ life }) => this.cluster.devices.get(life.user)!.isCut)
+    const pending = this.rows ? offline.flatMap(({ store }) => pendingChanges(store).map(each => each.operation)) : []
+    this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false, pending })
     this.history.count(what)
   }
 
@@ -178,7 +223,8 @@ class Run {
   private checkFrame(user: string, frame: Uint8Array): void {
     const { history, schedule, world } = this
     const arrivedMs = world.now()
-    const text = Buffer.from(frame).toString('latin1')
+    const text = textIn(frame)
+    this.rows?.scan(user, 'a frame', text)
     if (text.includes('has since decided differently')) history.count(otherVerdicts)
     for (const [token] of text.matchAll(tokenPattern)) {
       const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
@@ -254,6 +300,7 @@ class Run {
       for (const text of differences()) history.find('diverged', text)
       for (const tab of tabs) {
         this.observe(tab)
+        this.rows?.scan(tab.life.user, 'an export', textIn(tab.store.export()))
         if (!hasServerConnection(tab.life.by)) continue
         const outcome = await world.wait(tab.store.synced({ deadline: 10_000 }))
         if (outcome.kind !== 'ok') history.find('stalled', `synced() of ${tab.life.by} is ${JSON.stringify(outcome)}`)
@@ -278,19 +325,24 @@ class Run {
   private differences(server: Running, tab: Running): string[] {
     const role = this.cluster.roleOf(tab.life.user)
     const isSameVersion = tab.fields.length === server.fields.length
-    const shown = ({ store }: Running, field: string): string => {
-      const text = valueText(handleOf(store, field).value)
+    const textOf = (value: unknown): string => {
+      const text = valueText(value) ?? 'absent'
       return isSameVersion ? text : text.replace(/"labels":\[[^\]]*\],?/g, '').replaceAll(',}', '}')
     }
+    const shown = ({ store }: Running, field: string): string => textOf(handleOf(store, field).value)
+    const rows = tab.life.user === 'server' ? undefined : this.rows
     return tab.fields
+      .filter(({ kind }) => !(rows && kinds[kind]!.hasRows))
       .filter(({ name }) => mayRead(role, name) && server.fields.some(field => field.name === name))
       .filter(({ name }) => shown(tab, name) !== shown(server, name))
       .map(({ name }) => `${name} is ${shown(tab, name)} in ${tab.life.by}, and ${shown(server, name)} on the server`)
+      .concat(rows?.differences(server, tab, textOf) ?? [])
   }
 }
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
-  return inWorld({ ...schedule, eventsMax: eventsMax * serversOf(schedule.topology).length }, async world => {
+  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1)
+  return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
     history.log(`${world.events()} events`)

@@ -1,7 +1,9 @@
 // A schedule is plain data that follows from a seed. Its steps stay valid when others are removed, so it can be shrunk.
 
+import type { RowFilter } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import { kinds } from './kinds'
+import { rowFieldsOf, withRows } from './row-schedule'
 
 export const topologies = ['server', 'rooms', 'rooms with save'] as const
 
@@ -17,6 +19,9 @@ export const severalServers = {
 export const firstSeedOfSeveral = 1_000_001
 /** The seeds from here to `firstSeedOfSeveral` have a room with a feed, whose calls often fail. */
 export const firstSeedWithFeed = 900_000
+
+/** Seeds from this one on have maps with rules per row, in all topologies. */
+export const firstSeedWithRows = 2_000_001
 
 export type Topology = (typeof topologies)[number] | keyof typeof severalServers
 
@@ -59,6 +64,8 @@ export interface Field {
 export interface Role {
   readonly read?: readonly string[]
   readonly write?: readonly string[]
+  /** The owners whose rows the user may read. */
+  readonly teams?: readonly string[]
 }
 
 export interface User {
@@ -72,6 +79,11 @@ export interface User {
   readonly undoGroupMs: number
   /** The first tab connects to the server. So does the second, but not the third. */
   readonly tabs: number
+  readonly onDemand?: readonly string[]
+  /** True if the undo history covers the maps with rules per row. */
+  readonly undoesRows?: boolean
+  /** True if the user shares a channel with other users. */
+  readonly isOnHub?: boolean
 }
 
 export interface FieldEdit {
@@ -92,6 +104,10 @@ export type Step =
   | { readonly do: 'permit'; readonly user: string; readonly role: Role }
   /** Connects a tab to these servers, and to no others. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
+  /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
+  | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: RowFilter }
+  /** Ends the subscriptions of a tab to a field. */
+  | { readonly do: 'unsubscribe'; readonly by: string; readonly field: string }
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
   | { readonly do: 'wait'; readonly ms: number }
 
@@ -100,27 +116,31 @@ export interface Schedule {
   readonly topology: Topology
   readonly hasRoles: boolean
   readonly hasFeed?: true
+  readonly hasRows?: true
   readonly fields: readonly Field[]
   readonly users: readonly User[]
   readonly steps: readonly Step[]
 }
 
-interface Dice {
+export interface Dice {
   readonly below: (count: number) => number
   readonly pick: <Item>(items: readonly Item[]) => Item
   readonly has: (feature: Feature) => boolean
 }
 
 const classes = ['eventual', 'causal'] as const
-const kindNames = Object.keys(kinds)
+const kindNames = Object.keys(kinds).filter(name => !kinds[name]!.hasRows)
 
 /** Four types per schedule make edits collide. The first follows the seed, so that few seeds cover all. */
-function drawFields(seed: number, { pick, below }: Dice): Field[] {
+function drawFields(seed: number, dice: Dice): Field[] {
+  const { pick, below } = dice
+  const hasRows = seed >= firstSeedWithRows
   const main = pick(classes)
   const some = (): DataClass => (below(4) === 0 ? pick(classes) : main)
   const names = new Set([kindNames[seed % kindNames.length]!, pick(['pnCounter', 'text', 'resettableCounter'])])
-  while (names.size < 4) names.add(pick(kindNames))
+  while (names.size < (hasRows ? 2 : 4)) names.add(pick(kindNames))
   return [
+    ...(hasRows ? rowFieldsOf(seed, some) : []),
     ...[...names].map(kind => ({ name: kind, kind, of: some(), since: 1 })),
     { name: 'tags', kind: 'addWinsSet', of: main, since: 1 },
     // A custom type must be declared one release before it is written (docs/schema-evolution.md).
@@ -260,9 +280,15 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
   if (seed < firstSeedOfSeveral)
     return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
-  const [topology, servers] = Object.entries(severalServers)[seed % 4]!
-  const mixed = steps.flatMap(step => (below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step))
-  return { seed, topology: topology as Topology, hasRoles, fields, users, steps: mixed }
+  const hasRows = seed >= firstSeedWithRows
+  const choices = [...(hasRows ? topologies : []), ...Object.keys(severalServers)] as Topology[]
+  const topology = choices[seed % choices.length]!
+  const servers = serversOf(topology)
+  const mixed = steps.flatMap(step =>
+    servers.length > 1 && below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step,
+  )
+  const schedule = { seed, topology, hasRoles, fields, users, steps: mixed }
+  return hasRows ? withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false)) : schedule
 }
 
 /** Returns the server that a user connects to at first. */

@@ -45,6 +45,8 @@ export function summaryOf({ wrong }: Search): string[] {
   })
 }
 
+const plainRows = [{ onDemand: [] }, { undoesRows: false }, { isOnHub: false }]
+
 /**
  * Removes steps, then edits of transactions, then traits of users, while a finding of this kind remains.
  *
@@ -77,7 +79,7 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
       if (edits.length > 0) await adopt({ steps: schedule.steps.with(at, step) })
     }
   for (const at of schedule.users.keys())
-    for (const plain of [{ role: {} }, { lacksHistory: false }, { aheadMs: 0 }, { undoGroupMs: 0 }])
+    for (const plain of [{ role: {} }, { lacksHistory: false }, { aheadMs: 0 }, { undoGroupMs: 0 }, ...plainRows])
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
   if (serversOf(schedule.topology).length === 1) await adopt({ topology: 'server' })
   await adopt({ hasRoles: true })

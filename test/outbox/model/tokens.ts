@@ -20,6 +20,8 @@ export interface Pen {
   readonly place: (token: string, parent: string) => void
   /** Records the key that the edit overwrites. */
   readonly slot: (key: string) => string
+  /** Calls `use` with the key and the title of a row that any store has created, if there is one. */
+  readonly anyRow: (use: (key: string, title: string) => unknown) => void
 }
 
 /** Odd digits are decrements. A bounded counter increments its `high` digits, and spends its `low` ones. */
@@ -37,6 +39,18 @@ export const isBad = (token: string): boolean => token.startsWith('<no')
 export const isDigit = (token: string): boolean => token.startsWith('digit')
 
 export const tokenPattern = /<(?:ok|no)\d{3}>/g
+
+/** The key of a row names its title in other brackets, so that a leak of either shows. */
+export const keyFor = (prefix: string, title: string): string => `${prefix}[${title.slice(1, -1)}]`
+export const titleOf = (key: string): string => `<${key.slice(-6, -1)}>`
+export const contentPattern = /<(?:ok|no)\d{3}>|[ab]\[(?:ok|no)\d{3}\]/g
+
+/** What the deletion of a reused key touches. */
+export const deletion = 'row'
+
+/** A value as text. The rights of a bounded counter and the ids of a tree are part of it. */
+export const valueText = (value: unknown): string =>
+  JSON.stringify(value, (_, part) => (part instanceof Map || part instanceof Set ? [...part].sort() : part))
 
 /** Cuts a text into tokens. A damaged text yields tokens that nobody wrote. */
 export const tokensIn = (text: string): string[] => text.match(/.{1,7}/gs) ?? []

@@ -8,6 +8,8 @@ export interface Disk {
   delayMs: number
   /** The bytes of all records that were written so far. */
   writtenBytes: number
+  /** Called with each record that is written. */
+  onWrite: (bytes: Uint8Array) => void
   /**
    * The disk as a storage of one process. With `uncopiedId`, a reloaded store may keep its writer, as in a browser tab.
    */
@@ -36,6 +38,7 @@ export function disk(
     for (const { key, value } of changes) {
       if (value === undefined) records.delete(key)
       else records.set(key, value.slice())
+      if (value !== undefined) self.onWrite(value)
       self.writtenBytes += value?.length ?? 0
     }
   }
@@ -75,6 +78,7 @@ export function disk(
   const self: Disk = {
     delayMs,
     writtenBytes: 0,
+    onWrite() {},
     storage: (process, uncopiedId) => ({
       label: 'disk',
       async open(whenFree) {

@@ -1,0 +1,170 @@
+// Checks which rows the stores of a schedule receive, keep and show.
+
+import type { RowFilter } from 'meldkit/store'
+import { type Cluster, handleOf, type Running } from './cluster'
+import { countsIn } from './edits'
+import { Facts } from './facts'
+import { type Change, changeText, type History, keyOf, type Life, mayRead, rolesOf } from './history'
+import { kinds } from './kinds'
+import { valuesIn } from './row-kinds'
+import { mayReadOwner, mayReadRow } from './row-rules'
+import type { Field, Schedule } from './schedule'
+import { type Counts, contentPattern, titleOf, valueText } from './tokens'
+
+type Rows = ReadonlyMap<string, unknown>
+
+/** What a tab showed at one moment. */
+interface Sighting {
+  readonly life: Life
+  readonly atMs: number
+  readonly counts: ReadonlyMap<string, Counts>
+  /** The filters that were complete, by field. */
+  readonly complete: readonly (readonly [field: string, filter: RowFilter])[]
+}
+
+const selects = ({ keys, prefix = '', where = {} }: RowFilter, key: string, row: unknown): boolean =>
+  (keys?.includes(key) ?? true) &&
+  key.startsWith(prefix) &&
+  valuesIn(row).some(value => Object.entries(where).every(([name, wanted]) => Reflect.get(value, name) === wanted))
+
+const rowsIn = ({ store }: Running, field: string): Rows => handleOf(store, field).value
+
+export class RowChecks {
+  private readonly fields: readonly Field[]
+  private readonly facts: Facts
+  private readonly sightings: Sighting[] = []
+
+  constructor(
+    schedule: Schedule,
+    private readonly cluster: Cluster,
+    private readonly history: History,
+    private readonly now: () => number,
+  ) {
+    this.fields = schedule.fields.filter(({ kind }) => kinds[kind]!.hasRows)
+    this.facts = new Facts(schedule, history)
+  }
+
+  /** Finds the tokens and keys in a text that a user could never read. */
+  scan(user: string, where: string, text: string): void {
+    const { history } = this
+    for (const [found] of text.matchAll(contentPattern)) {
+      const token = titleOf(found)
+      const field = this.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
+      if (field === undefined) continue
+      const { life, atMs } = history.creators.get(keyOf(field, token))!
+      if (life.user === user || history.toldKeys.has(keyOf(user, found))) continue
+      const owners = [...(history.owners.get(keyOf(field, token)) ?? [])]
+      const roles = rolesOf(history, user, atMs - 1000)
+      history.count(`row in ${where}`)
+      if (!roles.some(role => mayRead(role, field) && owners.some(owner => mayReadOwner(role, owner))))
+        history.find('leak', `${user} has ${found} of ${field} in ${where}`)
+    }
+  }
+
+  /** Records what a tab shows now. */
+  observe(running: Running): void {
+    const { life, fields, subscriptions } = running
+    for (const { name } of this.fields) this.scan(life.user, 'a value', valueText(rowsIn(running, name)))
+    const complete = subscriptions.filter(({ handle }) => handle.value.isComplete)
+    this.sightings.push({
+      ...{ life, atMs: this.now(), complete: complete.map(({ field, filter }) => [field, filter]) },
+      counts: new Map(fields.map(field => [field.name, countsIn(running, field)])),
+    })
+  }
+
+  /** Returns how the rows of a tab differ from those that it must have at rest. */
+  differences(server: Running, tab: Running, textOf: (value: unknown) => string): string[] {
+    const { by, user, isLast } = tab.life
+    const role = this.cluster.roleOf(user)
+    const { onDemand, undoesRows } = this.cluster.devices.get(user)!
+    return this.fields.flatMap(({ name }) => {
+      if (!mayRead(role, name)) return rowsIn(tab, name).size > 0 ? [`${by} has rows of the hidden ${name}`] : []
+      const readable = new Map([...rowsIn(server, name)].filter(([, row]) => mayReadRow(role, row)))
+      const own = tab.subscriptions.filter(({ field }) => field === name)
+      const filters = onDemand?.includes(name) ? own.map(({ filter }) => filter) : [{}]
+      const held = rowsIn(tab, name)
+      const isWanted = (key: string) => filters.some(filter => selects(filter, key, readable.get(key)))
+      const mayStay = (key: string) => !isLast || (undoesRows && this.facts.hasWrittenRow(user, name, key))
+      const ofRows = [...new Set([...held.keys(), ...readable.keys()])].flatMap(key => {
+        const [mine, theirs] = [textOf(held.get(key)), textOf(readable.get(key))]
+        if (mine === theirs) return isWanted(key) || mayStay(key) ? [] : `${by} keeps ${key} of ${name} for nobody`
+        if (!held.has(key) && !isWanted(key)) return []
+        return `${key} of ${name} is ${mine} in ${by}, and ${theirs} for it on the server`
+      })
+      const ofFilters = own.flatMap(({ filter, handle, told }) => {
+        const wanted = textOf(new Map([...readable].filter(([key, row]) => selects(filter, key, row))))
+        const what = `${JSON.stringify(filter)} of ${name} in ${by}`
+        if (!handle.value.isComplete) return `${what} is incomplete`
+        if (told.value !== handle.value) return `the listener of ${what} has an old value`
+        return textOf(handle.value.value) === wanted ? [] : `${what} is ${textOf(handle.value.value)}, not ${wanted}`
+      })
+      return [...ofRows, ...ofFilters]
+    })
+  }
+
+  /** A tab that shows a change must show all of it, and its causes, as far as it has their rows. */
+  checkSplits(end: ReadonlyMap<string, Counts>): void {
+    const { facts, history } = this
+    const lasting = history.changes.flatMap(change =>
+      change.effects.flatMap(({ field, adds, slot }) =>
+        adds.filter(token => this.lasts(change, field, token, end)).map(token => ({ change, field, token, slot })),
+      ),
+    )
+    for (const sighting of this.sightings) {
+      const isShown = ({ field, token }: (typeof lasting)[number]) => !!sighting.counts.get(field)?.get(token)
+      const shown = lasting.filter(isShown)
+      for (const cause of lasting) {
+        const { change, field, token, slot } = cause
+        const effect = shown.find(
+          other =>
+            (facts.traitsOf(field).hasRows || facts.traitsOf(other.field).hasRows) &&
+            (other.change === change ? other.field !== field : follows(other.change, change)),
+        )
+        if (effect === undefined || !this.mustHold(sighting, change, field, token, slot)) continue
+        history.count(effect.change === change ? 'transaction with a row seen whole' : 'cause with a row seen in order')
+        if (isShown(cause)) continue
+        const { life, atMs } = sighting
+        history.find(
+          'torn',
+          `${life.by} showed ${effect.token} at ${atMs} ms without ${token} of ${changeText(change)}`,
+        )
+        return
+      }
+    }
+  }
+
+  /** Returns true if nothing has ever hidden a token. */
+  private lasts(change: Change, field: string, token: string, end: ReadonlyMap<string, Counts>): boolean {
+    const { facts, history } = this
+    const { isLww, reusesKeys, overwrites } = facts.traitsOf(field)
+    if (isLww || reusesKeys || overwrites || end.get(field)?.get(token) !== 1) return false
+    return (
+      facts.lossesOf(change).length === 0 &&
+      facts.changesThat('adds', field, token).length === 1 &&
+      [token, ...facts.ancestorsOf(field, token)].every(each => !facts.changesThat('removes', field, each)[0]) &&
+      !history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
+    )
+  }
+
+  /** Returns true if a tab was sure to receive a token with its change. */
+  private mustHold(sighting: Sighting, change: Change, field: string, token: string, key: string): boolean {
+    const { facts, history } = this
+    const { life, atMs, counts, complete } = sighting
+    const roles = rolesOf(history, life.user, 0, atMs)
+    if (!roles.every(role => mayRead(role, field)) || life.version < change.life.version) return false
+    if (!facts.traitsOf(field).hasRows) return field !== 'later'
+    const [title = token] = facts.ancestorsOf(field, token)
+    const owners = [...(history.owners.get(keyOf(field, title)) ?? [])]
+    if (!roles.every(role => owners.every(owner => mayReadOwner(role, owner)))) return false
+    const creator = history.creators.get(keyOf(field, title))!
+    // A blind write can arrive before its row, and a lost row can return later.
+    if (title !== token) return !!counts.get(field)?.get(title) && facts.lossesOf(creator).length === 0
+    return (
+      !this.cluster.devices.get(life.user)!.onDemand?.includes(field) ||
+      complete.some(([name, filter]) => name === field && !filter.where && selects(filter, key, {}))
+    )
+  }
+}
+
+const follows = (later: Change, earlier: Change): boolean =>
+  later.of === 'causal' && earlier.of === 'causal' && later.life === earlier.life && later.number > earlier.number

@@ -1,0 +1,52 @@
+// The rules for the rows of the model. They also record what the servers show them, as facts for the oracle.
+
+import type { RowRules } from 'meldkit/store'
+import { type History, keyOf, rolesOf } from './history'
+import { kinds } from './kinds'
+import { valuesIn } from './row-kinds'
+import type { Field, Role } from './schedule'
+import { isBad } from './tokens'
+
+export interface RowUser extends Pick<Role, 'teams'> {
+  readonly name: string
+}
+
+export const mayReadOwner = ({ teams }: Role, owner: string): boolean =>
+  owner === 'all' || (owner !== '' && (teams?.includes(owner) ?? true))
+
+export const mayReadRow = (role: Role, row: unknown): boolean =>
+  valuesIn(row).some(({ owner }) => mayReadOwner(role, owner))
+
+export const tokensOfRow = ({ kind }: Field, row: unknown): readonly string[] =>
+  row === undefined ? [] : kinds[kind]!.tokens(new Map([['', row]]) as never)
+
+/** Records that the readers of a row could see its tokens. */
+export function recordOwners({ owners }: History, field: Field, row: unknown): void {
+  for (const token of tokensOfRow(field, row)) {
+    const key = keyOf(field.name, token)
+    owners.set(key, new Set([...(owners.get(key) ?? []), ...valuesIn(row).map(({ owner }) => owner)]))
+  }
+}
+
+/** A lax edge has only the read rule. */
+export function rowRulesOf(
+  history: History,
+  now: () => number,
+  field: Field,
+  isLax: boolean,
+): RowRules<unknown, RowUser> {
+  const read: RowRules<unknown, RowUser>['read'] = ({ user, key, row }) => {
+    recordOwners(history, field, row)
+    if (mayReadRow(user, row)) return true
+    const isRight = rolesOf(history, user.name, now() - 1000).some(role => !mayReadRow(role, row))
+    if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs: now() })
+    return false
+  }
+  const write: RowRules<unknown, RowUser>['write'] = ({ after }) => {
+    recordOwners(history, field, after)
+    const tokens = tokensOfRow(field, after)
+    // The reason quotes the row, so that it is a leak if it reaches another user.
+    return !tokens.some(isBad) || `${field.name} has a bad token in ${tokens.join('')}`
+  }
+  return isLax ? { read } : { read, write }
+}

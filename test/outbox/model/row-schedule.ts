@@ -1,0 +1,93 @@
+// Adds rules per row and rows on demand to a schedule.
+
+import type { RowFilter } from 'meldkit/store'
+import { cardKinds, columns, owners, prefixes, sharedKeys, slotKinds, teams } from './row-kinds'
+import type { DataClass, Dice, Field, Role, Schedule, Step, User } from './schedule'
+
+/** Returns a map whose rows have keys of their own, and one whose keys are reused. */
+export const rowFieldsOf = (seed: number, someClass: () => DataClass): Field[] =>
+  [cardKinds, slotKinds].map(all => {
+    const kind = Object.keys(all)[seed % Object.keys(all).length]!
+    return { name: kind, kind, of: someClass(), since: 1 }
+  })
+
+/** Long enough for a store to drop the rows that nobody subscribes to. */
+const dropMs = 32_000
+
+/** @param change draws an allowed change of some of these fields. */
+export function withRows(
+  schedule: Schedule,
+  { below, pick, has }: Dice,
+  change: (by: string, fields: readonly Field[]) => Step,
+): Schedule {
+  const { fields, topology } = schedule
+  const [cards, slots] = fields as [Field, Field]
+  const tags = fields.find(({ name }) => name === 'tags')!
+  const hasHub = below(6) === 0
+  const roles = new Map<string, Role>()
+  function withTeams(user: string, role: Role): Role {
+    // A user who reads no such map has nothing to hide from the others on a hub.
+    const read = hasHub && role.read && { read: [...new Set([...role.read, cards.name])] }
+    roles.set(user, { ...role, ...read, teams: pick([[teams[0]], [teams[1]], teams, teams, []]) })
+    return roles.get(user)!
+  }
+  const users = schedule.users.map(
+    (user): User => ({
+      ...user,
+      role: withTeams(user.name, user.role),
+      onDemand: [cards.name, slots.name].filter(() => below(2) === 0),
+      undoesRows: below(2) === 0,
+      isOnHub: hasHub && user.tabs === 1,
+    }),
+  )
+  const filterOf = (field: Field): RowFilter =>
+    pick<RowFilter>([
+      {},
+      { prefix: pick(prefixes) },
+      { where: { column: pick(columns) } },
+      { where: { owner: pick(owners) } },
+      { prefix: pick(prefixes), where: { column: pick(columns) } },
+      { keys: field === cards ? [] : [pick(sharedKeys)] },
+    ])
+  const subscribe = (by: string, field: Field): Step => ({
+    do: 'subscribe',
+    by,
+    field: field.name,
+    filter: filterOf(field),
+  })
+
+  function drawSteps(): Step[] {
+    const { name: user, tabs } = pick(users)
+    const [by, field] = [`${user} ${below(tabs) + 1}`, pick([cards, cards, slots])]
+    const edit = (name: string): Step => ({
+      do: 'change',
+      by,
+      edits: [{ field: field.name, edit: name }],
+      pick: below(1e6),
+    })
+    const blind = (): Step => edit(field.kind.endsWith('Seats') ? 'add' : 'blind')
+    const unsubscribe: Step = { do: 'unsubscribe', by, field: field.name }
+    const wait: Step = { do: 'wait', ms: pick([1, 20, 300]) }
+    const choice = below(24)
+    if (choice < 11) return [change(by, below(2) === 0 ? [field] : [field, tags]), wait]
+    if (choice < 13) return [edit('add'), wait]
+    if (choice < 14) return [change('server', [field, tags])]
+    if (choice < 18) return [subscribe(by, field), wait]
+    if (choice < 20) return [unsubscribe]
+    // Write to a row, lose it, and write to it again.
+    if (choice < 21) return [blind(), blind(), unsubscribe, { do: 'wait', ms: dropMs }, blind(), blind()]
+    return has('permissions') ? [{ do: 'permit', user, role: withTeams(user, roles.get(user)!) }, wait] : []
+  }
+
+  const first = users.flatMap(({ name, onDemand = [] }) =>
+    [cards, slots].flatMap(field =>
+      onDemand.includes(field.name) && below(3) > 0 ? subscribe(`${name} 1`, field) : [],
+    ),
+  )
+  const steps = schedule.steps.flatMap(step => [
+    ...(below(3) === 0 ? drawSteps() : []),
+    step.do === 'permit' ? { ...step, role: withTeams(step.user, step.role) } : step,
+  ])
+  const hasFeed = topology.startsWith('rooms') && below(3) === 0
+  return { ...schedule, hasRows: true, ...(hasFeed && { hasFeed }), users, steps: [...first, ...steps] }
+}
