@@ -16,6 +16,7 @@ import {
   allFeatures,
   firstSeedOfSeveral,
   firstSeedWithFeed,
+  firstSeedWithRows,
   scheduleOf,
   severalServers,
   topologies,
@@ -48,6 +49,9 @@ const occurrences = [
   ...['transaction', 'undo', 'redo', 'permit', 'read list', 'token in a frame under a read list', 'upgrade'],
   ...['client close', 'client leave', 'client crash', 'server close', 'server crash', 'cut', 'separate'],
   ...['restored backup', 'lost disk', feedFault],
+  ...['rows on demand', 'new teams', 'users on one hub', 'rejected edit of a hidden row'],
+  ...['a frame', 'a record', 'an export', 'a value'].map(place => `row in ${place}`),
+  ...['transaction with a row seen whole', 'cause with a row seen in order'],
   ...[
     'rejected by a rule',
     'rejected by a permission',
@@ -70,6 +74,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       ...seedsFrom(1, schedules),
       ...seedsFrom(firstSeedWithFeed, schedules / 5),
       ...seedsFrom(firstSeedOfSeveral, schedules),
+      ...seedsFrom(firstSeedWithRows, byDepth(14, 105, 5000)),
     ])
   }, 12_000 * schedules)
 

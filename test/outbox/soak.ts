@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { allFeatures, firstSeedOfSeveral } from './model/schedule'
+import { allFeatures, firstSeedOfSeveral, firstSeedWithRows } from './model/schedule'
 import { replay, search, seedsFrom, summaryOf } from './model/search'
 
 const { values } = parseArgs({
@@ -36,8 +36,8 @@ function* seedsInTime(): Iterable<number> {
   }
 }
 
-/** 150 for each topology. */
-const matrixSeeds = [...seedsFrom(1, 450), ...seedsFrom(firstSeedOfSeveral, 600)]
+/** 150 for each topology, and 60 more with rules per row. */
+const matrixSeeds = [...seedsFrom(1, 450), ...seedsFrom(firstSeedOfSeveral, 600), ...seedsFrom(firstSeedWithRows, 420)]
 
 if (values.seed !== undefined)
   for (const seed of values.seed.split(','))

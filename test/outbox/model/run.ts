@@ -65,6 +65,7 @@ class Run {
     const { cluster, history, schedule } = this
     history.count(schedule.topology)
     history.count(schedule.hasRoles ? 'transports with roles' : 'transports without roles')
+    if (schedule.hasRows) history.count('row rules')
     const isOver = (): boolean => history.findings.some(({ kind }) => kind === until)
     await this.startServers()
     // If its transport declares no role, a new edge acts as the only server until it has met its own.
