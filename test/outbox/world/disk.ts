@@ -21,6 +21,8 @@ export interface Disk {
   }
   /** Returns another storage on the same disk, such as that of the room `~due`. */
   readonly beside: (name: string) => Disk
+  /** The records that are durable now. */
+  readonly records: ReadonlyMap<string, Uint8Array>
   /** Returns a backup of what is durable now. */
   readonly copy: () => Disk
 }
@@ -79,6 +81,7 @@ export function disk(
     delayMs,
     writtenBytes: 0,
     onWrite() {},
+    records,
     storage: (process, uncopiedId) => ({
       label: 'disk',
       async open(whenFree) {
