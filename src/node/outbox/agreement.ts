@@ -12,6 +12,7 @@ import {
 } from '../../core/clock/causal-context'
 import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
+import { withoutMarkers } from '../rows/markers'
 import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingAnywhere, missingIn } from './ledger'
 import type { Claim } from './messages'
 import { markersFor, namesAny } from './rewrites'
@@ -62,7 +63,7 @@ export function haveSameMissing(a: Ledger, b: Ledger): boolean {
 
 /** Returns the fields outside `lacks` for which two ledgers may differ. Undefined stands for all unlisted ones. */
 export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (string | undefined)[] {
-  if (lacks.isInverse) return [...lacks.names]
+  if (lacks.isInverse) return [...withoutMarkers(lacks).names]
   return [undefined, ...[...a.missing.keys(), ...b.missing.keys()].filter(field => !hasField(lacks, field))]
 }
 
@@ -126,7 +127,9 @@ export function ledgerWithin(ledger: Ledger, dots: CausalContext): Ledger {
 /** Returns a ledger that says nothing about hidden fields, not even their names. */
 export function withoutHidden(ledger: Ledger, hidden: FieldSet): Ledger {
   if (ledger.missing.size === 0 && !hasDots(ledger.missingElsewhere)) return ledger
-  const fields = hidden.isInverse ? hidden.names : [...ledger.missing.keys()].filter(field => !hasField(hidden, field))
+  const fields = hidden.isInverse
+    ? withoutMarkers(hidden).names
+    : [...ledger.missing.keys()].filter(field => !hasField(hidden, field))
   return ledgerOf(ledger.voids, fields, field =>
     field === undefined && hidden.isInverse ? emptyContext() : missingIn(ledger, field),
   )

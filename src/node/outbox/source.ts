@@ -120,10 +120,7 @@ export function isAhead(context: StepContext, settings: OutboxSettings, of: Data
 function hasMore(theirs: Claim, ours: Claim, of: DataClass): boolean {
   if (!contextLeq(theirs.seen, ours.seen)) return true
   if (!hasDots(missingAnywhere(ours.ledger))) return false
-  const lacks = withMarkedMaps(theirs.lacks, of)
-  return listedFields(theirs.ledger, ours.ledger, lacks).some(field => {
-    // An inverse set lists the fields that it has, and so also the markers.
-    if (field !== undefined && hasField(lacks, field)) return false
+  return listedFields(theirs.ledger, ours.ledger, withMarkedMaps(theirs.lacks, of)).some(field => {
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
     return !contextsDisjoint(fillable, theirs.seen)
   })

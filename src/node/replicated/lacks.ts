@@ -9,7 +9,7 @@ import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { FieldSet } from '../field-set'
-import { covers, hasField, ruleOf, sameFields, unite } from '../field-set'
+import { covers, hasField, isHistory, ruleOf, sameFields, unite } from '../field-set'
 import type { ReplicatedRequest } from '../node-event'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
@@ -44,6 +44,7 @@ export function setLacks(context: StepContext, settings: Classes, of: DataClass,
     if (!set.isInverse) return [...set.names]
     return [
       ruleOf(each, set.names),
+      ...[...set.names].filter(isHistory),
       ...settings[each].type.children.flatMap(([name]) => (hasField(set, name) ? name : [])),
     ]
   })

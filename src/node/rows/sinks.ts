@@ -12,7 +12,7 @@ import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
 import type { RowMap, RowsSettings } from './fields'
 import { type Filter, filterOf } from './filter'
-import { markedMaps } from './markers'
+import { markedMaps, withMarkedMaps } from './markers'
 import type { FilterChange, Want } from './messages'
 import { type Filters, filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
@@ -41,8 +41,11 @@ function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
 export function receiveWant(context: RowsContext, settings: RowsSettings, peer: string, want: Want): void {
   const { event } = contactOf(context, peer)
   const { hidden = [] } = event
-  const names = settings.maps.flatMap(({ name }) =>
-    want.onDemand.includes(name) && !isHidden(hidden, name) ? name : [],
+  // A marker for a map that this store has only in part itself would stop the exchange of entries.
+  const isWhole = ({ name, of }: RowMap): boolean =>
+    !settings.onDemand.includes(name) && !hasField(withMarkedMaps(lacksOf(context, settings[of]), of), name)
+  const names = settings.maps.flatMap(map =>
+    want.onDemand.includes(map.name) && !isHidden(hidden, map.name) && isWhole(map) ? map.name : [],
   )
   const markers = settings.markersOf(names).filter(marker => !hidden.includes(marker))
   if (markers.length > 0) {

@@ -378,7 +378,7 @@ export class Cluster {
     })) as unknown as AnyStore
     const fields = this.fieldsOf(version)
     const undo: Running['undo'] = {}
-    const hasUndo = ({ isBounded, hasRows }: Traits) => !isBounded && (!hasRows || device.undoesRows)
+    const hasUndo = ({ isBounded }: Traits) => !isBounded && !device.lacksUndo
     for (const of of ['eventual', 'causal'] as const) {
       const names = fields.filter(field => field.of === of && hasUndo(kinds[field.kind]!)).map(({ name }) => name)
       if (names.length > 0) undo[of] = undoOf(store as never, names as never[], { groupMs: undoGroupMs })

@@ -1,7 +1,7 @@
 // What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
 // it.
 
-import { type Change, type History, keyOf, type Loss, mayWrite, otherVerdicts, rolesOf } from './history'
+import { type Change, type Effect, type History, keyOf, type Loss, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
@@ -80,6 +80,17 @@ export class Facts {
     if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
     const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
     return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user)
+  }
+
+  /** The exception "Pending edits of the lost content are rejected, also if they arrive before a client that restores it". */
+  editsLostRow(change: Change, failedMs: number): boolean {
+    return this.history.changes.some(
+      other =>
+        other.number < change.number &&
+        this.lossesOf(other).some(({ atMs }) => atMs <= failedMs) &&
+        (other.life !== change.life || !this.mayRestore(other, change.life.user)) &&
+        other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)),
+    )
   }
 
   /** A list does not cover a field that the server may lack. */
@@ -181,6 +192,17 @@ export class Facts {
     if (!this.traitsOf(field).reusesKeys || creator === undefined) return []
     const { slot } = creator.effects.find(effect => effect.field === field)!
     return this.history.changes.filter(other => other !== creator && this.writesRow(other, field, slot))
+  }
+
+  /** Returns the changes that may have created the row of a token again. Under `onConflict`, that shows its old content. */
+  recreatorsOf(field: string, token: string): Change[] {
+    const { hasRows, hasWholeRows, reusesKeys } = this.traitsOf(field)
+    if (!hasRows || !hasWholeRows) return []
+    if (reusesKeys) return this.rivalsOf(field, token)
+    const [title = token] = this.ancestorsOf(field, token)
+    const isBlind = ({ field: name, order, removes }: Effect) =>
+      name === field && ![...order, ...removes].includes(title)
+    return this.changesThat('touches', field, title).filter(({ effects }) => effects.some(isBlind))
   }
 
   /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */

@@ -170,6 +170,7 @@ class Oracle {
     else if (this.editsDropped(change)) history.count('rejected edit of dropped content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
+    else if (facts.editsLostRow(change, failure.atMs)) history.count('rejected edit of a lost row')
     else if (this.followsOverturned(change, failure.atMs)) history.count('rejected edit of overturned content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
@@ -467,8 +468,8 @@ class Oracle {
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
     if (facts.mayBeRestoredUnseen(remover, field, token) || this.undoesOnlyRepeat(field, token, remover)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
+    if (facts.recreatorsOf(field, token).some(other => mayOutlast(other) || !this.isSure(other))) return false
     if (!facts.traitsOf(field).keeps) return true
-    if (facts.rivalsOf(field, token).some(other => mayOutlast(other) || !this.isSure(other))) return false
     const family = [token, ...facts.ancestorsOf(field, token)]
     const isRelated = (touched: string): boolean =>
       [touched, ...facts.ancestorsOf(field, touched)].some(each => family.includes(each))

@@ -76,7 +76,7 @@ export class RowChecks {
   differences(server: Running, tab: Running, textOf: (value: unknown) => string): string[] {
     const { by, user, isLast } = tab.life
     const role = this.cluster.roleOf(user)
-    const { onDemand, undoesRows } = this.cluster.devices.get(user)!
+    const { onDemand, lacksUndo } = this.cluster.devices.get(user)!
     return this.fields.flatMap(({ name }) => {
       if (!mayRead(role, name)) return rowsIn(tab, name).size > 0 ? [`${by} has rows of the hidden ${name}`] : []
       const readable = new Map([...rowsIn(server, name)].filter(([, row]) => mayReadRow(role, row)))
@@ -84,7 +84,7 @@ export class RowChecks {
       const filters = onDemand?.includes(name) ? own.map(({ filter }) => filter) : [{}]
       const held = rowsIn(tab, name)
       const isWanted = (key: string) => filters.some(filter => selects(filter, key, readable.get(key)))
-      const mayStay = (key: string) => !isLast || (undoesRows && this.facts.hasWrittenRow(user, name, key))
+      const mayStay = (key: string) => !isLast || (!lacksUndo && this.facts.hasWrittenRow(user, name, key))
       const ofRows = [...new Set([...held.keys(), ...readable.keys()])].flatMap(key => {
         const [mine, theirs] = [textOf(held.get(key)), textOf(readable.get(key))]
         if (mine === theirs) return isWanted(key) || mayStay(key) ? [] : `${by} keeps ${key} of ${name} for nobody`
@@ -96,7 +96,8 @@ export class RowChecks {
         const what = `${JSON.stringify(filter)} of ${name} in ${by}`
         if (!handle.value.isComplete) return `${what} is incomplete`
         if (told.value !== handle.value) return `the listener of ${what} has an old value`
-        return textOf(handle.value.value) === wanted ? [] : `${what} is ${textOf(handle.value.value)}, not ${wanted}`
+        const found = textOf(new Map(handle.value.value))
+        return found === wanted ? [] : `${what} is ${found}, not ${wanted}`
       })
       return [...ofRows, ...ofFilters]
     })

@@ -23,7 +23,8 @@ export function withRows(
   const { fields, topology } = schedule
   const [cards, slots] = fields as [Field, Field]
   const tags = fields.find(({ name }) => name === 'tags')!
-  const hasHub = below(6) === 0
+  // Without roles, a reloaded store does not know that it has a server, and follows any neighbor.
+  const hasHub = below(6) === 0 && schedule.hasRoles
   const roles = new Map<string, Role>()
   function withTeams(user: string, role: Role): Role {
     // A user who reads no such map has nothing to hide from the others on a hub.
@@ -36,7 +37,7 @@ export function withRows(
       ...user,
       role: withTeams(user.name, user.role),
       onDemand: [cards.name, slots.name].filter(() => below(2) === 0),
-      undoesRows: below(2) === 0,
+      lacksUndo: below(2) === 1,
       isOnHub: hasHub && user.tabs === 1,
     }),
   )

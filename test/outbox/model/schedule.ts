@@ -80,8 +80,8 @@ export interface User {
   /** The first tab connects to the server. So does the second, but not the third. */
   readonly tabs: number
   readonly onDemand?: readonly string[]
-  /** True if the undo history covers the maps with rules per row. */
-  readonly undoesRows?: boolean
+  /** True if its stores have no undo history, which would keep the rows that they have written. */
+  readonly lacksUndo?: boolean
   /** True if the user shares a channel with other users. */
   readonly isOnHub?: boolean
 }

@@ -45,7 +45,7 @@ export function summaryOf({ wrong }: Search): string[] {
   })
 }
 
-const plainRows = [{ onDemand: [] }, { undoesRows: false }, { isOnHub: false }]
+const plainRows = [{ onDemand: [] }, { lacksUndo: true }, { isOnHub: false }]
 
 /**
  * Removes steps, then edits of transactions, then traits of users, while a finding of this kind remains.
