@@ -5,6 +5,7 @@
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { mapReplicas } from '../../core/clock/replica-map'
 import { champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { dotsIn } from '../change-filter'
@@ -12,7 +13,7 @@ import { cancelTimer, setTimer } from '../effects'
 import { sameFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import { baseOf, confirmedOf, contactOf, post, shownOf } from '../outbox/context'
+import { baseOf, confirmedOf, contactOf, followerOf, ownerOf, post, shownOf } from '../outbox/context'
 import { hasDots } from '../outbox/ledger'
 import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
@@ -99,13 +100,16 @@ const rowsPerBucket = 8
 const bucketBitsMax = 14
 
 function wantOf(context: RowsContext, settings: RowsSettings, round: number, filters: Filters): Want {
-  const held = classes.flatMap(of =>
-    cachedMaps(context, settings, of).map(map => {
-      const cells = cellsIn(context.rows[of].table, map)
-      const bits = Math.min(bucketBitsMax, 32 - Math.clz32(cells.size / rowsPerBucket))
-      return { map: map.name, hashes: digestsOf(map, champEntries(cells), 2 ** bits) }
-    }),
-  )
+  // After a reset, confirmed state has the dots of a row only if that is sent again.
+  const held = classes
+    .filter(of => followerOf(context, of).reset === undefined)
+    .flatMap(of =>
+      cachedMaps(context, settings, of).map(map => {
+        const cells = cellsIn(context.rows[of].table, map)
+        const bits = Math.min(bucketBitsMax, 32 - Math.clz32(cells.size / rowsPerBucket))
+        return { map: map.name, hashes: digestsOf(map, champEntries(cells), 2 ** bits) }
+      }),
+    )
   const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {
     const maps = settings.maps.filter(map => map.of === of)
     const [pinned, { state }] = [pinnedRows({ context, settings, of, maps }), baseOf(context, of)]
@@ -142,15 +146,16 @@ export function askUpstream(
   setRows(context, { asked: { round, filters, dots } })
 }
 
-/** A neighbor's entries may wait for dots that the upstream has sent only to that neighbor. */
+/** The upstream sends some dots only to the neighbor that has submitted them. Its entries here wait for those, as may its next ones. */
 export function askForDots(context: RowsContext): void {
   const { upstream, contacts } = context.outbox
   if (upstream === undefined || context.outbox.decides || !contactOf(context, upstream).source?.isOpen) return
   for (const of of classes) {
     const { asked } = context.rows
+    const { dots: entries } = followerOf(context, of).outbox
     const needed = [...contacts.values()].reduce(
       (all, { [of]: link }) => joinContexts(all, link.needs ?? all),
-      emptyContext(),
+      mapReplicas(entries, (runs, id) => (ownerOf(id) === ownerOf(context.self) ? undefined : runs)),
     )
     const dots = subtractContexts(needed, confirmedOf(context, of).seen)
     if (asked === undefined || !hasDots(dots) || contextLeq(dots, asked.dots[of])) continue

@@ -108,8 +108,8 @@ export class Editor {
   /** A server may check several changes as one, so only their author sees the rows in between. */
   private recordRows({ store, fields }: Running): void {
     for (const field of fields.filter(({ kind }) => kinds[kind]!.hasRows))
-      for (const row of (handleOf(store, field.name).value as ReadonlyMap<string, unknown>).values())
-        recordOwners(this.history, field, row)
+      for (const [key, row] of handleOf(store, field.name).value as ReadonlyMap<string, unknown>)
+        recordOwners(this.history, field, key, row)
   }
 
   private unlessRefused(make: () => Receipt | undefined): Receipt | undefined {

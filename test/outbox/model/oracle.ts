@@ -402,9 +402,12 @@ class Oracle {
       return (creator && !this.isSure(creator)) || facts.changesThat('removes', field, parent).some(this.isPossible)
     }
     const deletes = ({ effects }: Change) => effects.some(each => each.field === field && each.touches[0] === deletion)
-    const isRowDeleted =
-      facts.traitsOf(field).hasWholeRows &&
-      facts.rivalsOf(field, token).some(each => this.isPossible(each) && (each.reverts || deletes(each)))
+    // A deletion also removes the labels that an earlier version does not show.
+    const mayHide = ({ life }: Change) =>
+      facts.traitsOf(field).hasWholeRows || life.version < history.creators.get(keyOf(field, token))!.life.version
+    const isRowDeleted = facts
+      .rivalsOf(field, token)
+      .some(each => this.isPossible(each) && (each.reverts || deletes(each)) && mayHide(each))
     return (
       isRowDeleted ||
       isRemoved(token) ||

@@ -51,9 +51,10 @@ export class RowChecks {
       const token = titleOf(found)
       const field = this.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
       if (field === undefined) continue
-      const { life, atMs } = history.creators.get(keyOf(field, token))!
+      const { life, atMs, effects } = history.creators.get(keyOf(field, token))!
       if (life.user === user || history.toldKeys.has(keyOf(user, found))) continue
-      const owners = [...(history.owners.get(keyOf(field, token)) ?? [])]
+      const names = life.version > 1 ? [token, effects.find(each => each.field === field)?.slot ?? ''] : [token]
+      const owners = names.flatMap(name => [...(history.owners.get(keyOf(field, name)) ?? [])])
       const roles = rolesOf(history, user, atMs - 1000)
       history.count(`row in ${where}`)
       if (!roles.some(role => mayRead(role, field) && owners.some(owner => mayReadOwner(role, owner))))

@@ -20,9 +20,10 @@ export const mayReadRow = (role: Role, row: unknown): boolean =>
 export const tokensOfRow = ({ kind }: Field, row: unknown): readonly string[] =>
   row === undefined ? [] : kinds[kind]!.tokens(new Map([['', row]]) as never)
 
-/** Records that the readers of a row could see its tokens. */
-export function recordOwners({ owners }: History, field: Field, row: unknown): void {
-  for (const token of tokensOfRow(field, row)) {
+/** Records that the readers of a row could see its tokens. The first version does not show labels, so its key stands for them. */
+export function recordOwners({ owners }: History, field: Field, rowKey: string, row: unknown): void {
+  const hidesLabels = 'note' in Object(row) && !('labels' in Object(row))
+  for (const token of [...tokensOfRow(field, row), ...(hidesLabels ? [rowKey] : [])]) {
     const key = keyOf(field.name, token)
     owners.set(key, new Set([...(owners.get(key) ?? []), ...valuesIn(row).map(({ owner }) => owner)]))
   }
@@ -36,14 +37,14 @@ export function rowRulesOf(
   isLax: boolean,
 ): RowRules<unknown, RowUser> {
   const read: RowRules<unknown, RowUser>['read'] = ({ user, key, row }) => {
-    recordOwners(history, field, row)
+    recordOwners(history, field, key, row)
     if (mayReadRow(user, row)) return true
     const isRight = rolesOf(history, user.name, now() - 1000).some(role => !mayReadRow(role, row))
     if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs: now() })
     return false
   }
-  const write: RowRules<unknown, RowUser>['write'] = ({ after }) => {
-    recordOwners(history, field, after)
+  const write: RowRules<unknown, RowUser>['write'] = ({ key, after }) => {
+    recordOwners(history, field, key, after)
     const tokens = tokensOfRow(field, after)
     // The reason quotes the row, so that it is a leak if it reaches another user.
     return !tokens.some(isBad) || `${field.name} has a bad token in ${tokens.join('')}`
