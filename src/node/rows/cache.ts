@@ -252,5 +252,5 @@ export function finish(draft: Draft, isLive: boolean): void {
   }
   for (const map of settings.maps)
     if (map.of === of && !maps.includes(map)) champEach(cellsIn(draft.table, map), (_, key) => remove(draft, map, key))
-  setCache(context, of, { table: draft.table, kept, seen, lacks: context.partial.lacks })
+  setCache(context, of, { table: draft.table, kept, seen, first: outbox.first, lacks: context.partial.lacks })
 }

@@ -139,7 +139,9 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const { patches, [of]: cache } = context.rows
   if (!patches.every(patch => isCurrent(context, patch)))
     setRows(context, { patches: patches.filter(patch => isCurrent(context, patch)) })
-  const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks
+  // Settling renumbers the entries, and may release a row without new dots.
+  const isSettled = cache.kept.size > 0 && cache.first !== follower.outbox.first
+  const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks && !isSettled
   if (isSame && offered === undefined && nextPatch(context, of) === undefined) return false
   const draft = draftOf(context, settings, of)
   moveImported(draft)

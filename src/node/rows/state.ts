@@ -42,8 +42,9 @@ export interface Cache {
   readonly kept: ReadonlyMap<string, readonly [map: RowMap, key: string]>
   /** The round in which the upstream has started to keep them up to date. */
   readonly round: number | undefined
-  /** The confirmed dots and the hidden fields, when the rows were last made to fit them. */
+  /** The confirmed dots, the number of the first entry and the hidden fields, when the rows were last made to fit them. */
   readonly seen: CausalContext
+  readonly first: number
   readonly lacks: readonly string[] | undefined
   readonly disk: CacheDisk
 }
@@ -143,7 +144,7 @@ export interface RowsContext extends StepContext, WithRows {
 export function emptyRows(): RowsState {
   const saved = { table: [], loaded: noFilters, position: 0 }
   const disk = { saved, keys: new Set<string>(), digits: 1 }
-  const cache = { ...saved, kept: new Map(), round: undefined, seen: emptyContext(), lacks: undefined, disk }
+  const cache = { ...saved, kept: new Map(), round: undefined, seen: emptyContext(), first: 0, lacks: undefined, disk }
   return {
     eventual: cache,
     causal: cache,

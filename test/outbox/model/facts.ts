@@ -371,7 +371,9 @@ export class Facts {
   isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
     const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
-    return this.schedule.topology === 'relay' && hasWaited && (isRestricted || this.schedule.hasRows === true)
+    // A client without some rows never has a whole repair, which any server needs that is cut off from the others.
+    const { topology, hasRows } = this.schedule
+    return hasWaited && (hasRows ? serversOf(topology).length > 1 : topology === 'relay' && isRestricted)
   }
 
   /** Returns true if a user has connections both to an edge and to its server, at any time. */

@@ -156,8 +156,9 @@ class Oracle {
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
     // Only the tab that submitted the change may know the reason.
-    const namesLoss = [failure.reason, change.rejection?.reason].some(reason =>
-      reason?.includes('that the server has lost'),
+    const namesLoss = [failure.reason, change.rejection?.reason].some(
+      reason =>
+        reason?.includes('that the server has lost') || (this.hasEdge && reason?.endsWith('rejected the change.')),
     )
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
