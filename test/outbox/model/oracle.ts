@@ -7,7 +7,7 @@ import { Facts } from './facts'
 import { type Change, changeText, type Effect, type History, keyOf } from './history'
 import type { Schedule } from './schedule'
 import { hasEdge } from './schedule'
-import { type Counts, initialToken, isBad, isDigit } from './tokens'
+import { type Counts, deletion, initialToken, isBad, isDigit } from './tokens'
 
 type Fate = 'yes' | 'no' | 'open'
 
@@ -156,11 +156,13 @@ class Oracle {
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
     // Only the tab that submitted the change may know the reason.
-    const namesLoss = [failure.reason, change.rejection?.reason].some(reason =>
-      reason?.includes('that the server has lost'),
+    const namesLoss = [failure.reason, change.rejection?.reason].some(
+      reason =>
+        reason?.includes('that the server has lost') || (this.hasEdge && reason?.endsWith('rejected the change.')),
     )
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
+    else if (facts.meetsHiddenRow(change, life.user, failure.atMs)) history.count('rejected edit of a hidden row')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
@@ -169,6 +171,7 @@ class Oracle {
     else if (this.editsDropped(change)) history.count('rejected edit of dropped content')
     else if (this.editsMissing(change)) history.count('rejected edit of lost content')
     else if (namesLoss && this.followsLostEdit(change, failure.atMs)) history.count('rejected edit of lost content')
+    else if (facts.editsLostRow(change, failure.atMs)) history.count('rejected edit of a lost row')
     else if (this.followsOverturned(change, failure.atMs)) history.count('rejected edit of overturned content')
     else if (this.isNextToLost(change)) history.count('rejected insertion next to lost content')
     else history.find('collateral', `${changeText(change)} is allowed, but failed`)
@@ -399,7 +402,19 @@ class Oracle {
       const creator = history.creators.get(keyOf(field, parent))
       return (creator && !this.isSure(creator)) || facts.changesThat('removes', field, parent).some(this.isPossible)
     }
-    return isRemoved(token) || facts.ancestorsOf(field, token).some(mayLack) || this.mayBeOverwritten(field, token)
+    const deletes = ({ effects }: Change) => effects.some(each => each.field === field && each.touches[0] === deletion)
+    // A deletion also removes the labels that an earlier version does not show.
+    const mayHide = ({ life }: Change) =>
+      facts.traitsOf(field).hasWholeRows || life.version < history.creators.get(keyOf(field, token))!.life.version
+    const isRowDeleted = facts
+      .rivalsOf(field, token)
+      .some(each => this.isPossible(each) && (each.reverts || deletes(each)) && mayHide(each))
+    return (
+      isRowDeleted ||
+      isRemoved(token) ||
+      facts.ancestorsOf(field, token).some(mayLack) ||
+      this.mayBeOverwritten(field, token)
+    )
   }
 
   /**
@@ -457,6 +472,7 @@ class Oracle {
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
     if (facts.mayBeRestoredUnseen(remover, field, token) || this.undoesOnlyRepeat(field, token, remover)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
+    if (facts.recreatorsOf(field, token).some(other => mayOutlast(other) || !this.isSure(other))) return false
     if (!facts.traitsOf(field).keeps) return true
     const family = [token, ...facts.ancestorsOf(field, token)]
     const isRelated = (touched: string): boolean =>
