@@ -1,8 +1,10 @@
 // `npm run soak:outbox`: schedules of the model until the time is up. Fails if one goes wrong.
-// `--write` runs the schedules of the guarantee matrix instead, and saves their numbers.
+// `--write` runs the schedules of the guarantee matrix instead, and saves their numbers. With `--from 2000001`, it
+// renews only those about rows.
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import combined from './combined.json'
 import { allFeatures, firstSeedOfSeveral, firstSeedWithRows } from './model/schedule'
 import { replay, search, seedsFrom, summaryOf } from './model/search'
 
@@ -37,7 +39,11 @@ function* seedsInTime(): Iterable<number> {
 }
 
 /** 150 for each topology, and 60 more with rules per row. */
-const matrixSeeds = [...seedsFrom(1, 450), ...seedsFrom(firstSeedOfSeveral, 600), ...seedsFrom(firstSeedWithRows, 420)]
+const matrixSeeds = [
+  ...seedsFrom(1, 450),
+  ...seedsFrom(firstSeedOfSeveral, 600),
+  ...seedsFrom(firstSeedWithRows, 420),
+].filter(seed => first < firstSeedWithRows || seed >= firstSeedWithRows)
 
 if (values.seed !== undefined)
   for (const seed of values.seed.split(','))
@@ -49,6 +55,6 @@ else {
   for (const [what, times] of [...result.statistics].sort()) console.log(`${String(times).padStart(9)} ${what}`)
   console.log([...summaryOf(result), `${result.wrong.size} of ${result.schedules} schedules wrong`].join('\n'))
   if (values.write && result.wrong.size === 0)
-    writeFileSync('test/outbox/combined.json', `${JSON.stringify(result.combined, null, 2)}\n`)
+    writeFileSync('test/outbox/combined.json', `${JSON.stringify({ ...combined, ...result.combined }, null, 2)}\n`)
   process.exitCode = result.wrong.size > 0 ? 1 : 0
 }

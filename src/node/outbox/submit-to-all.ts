@@ -10,7 +10,7 @@ import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
-import { hasMarkedMaps } from '../rows/markers'
+import { hasMarkedMaps, usersIn } from '../rows/markers'
 import { contactOf, isServer, ownerOf, savedOf, startTimer } from './context'
 import { hasDots } from './ledger'
 import { sendAccepted } from './neighbors'
@@ -44,7 +44,12 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
   const { hello, event, isSink } = contact
   if (isServer(context.outbox, contact)) return isOpenTo(context, name, settings.of)
   if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
-  return covers(lacksOf(context, settings), hello.lacks[settings.of])
+  // Only a class with a read rule names its user.
+  const users = classes.flatMap(of => usersIn(hello.lacks[of], of))
+  return (
+    users.every(user => context.partial.lacks.includes(user)) &&
+    covers(lacksOf(context, settings), hello.lacks[settings.of])
+  )
 }
 
 /** Returns true if some entries may not go to a peer yet. */

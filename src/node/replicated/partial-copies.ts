@@ -28,7 +28,7 @@ import { allDotsMarker, withMarkedMaps } from '../rows/markers'
 import { namesHeld } from '../sync/leaf-fields'
 import { sendsOnly } from '../sync/rejection'
 import type { SyncEvent, SyncView } from '../sync/sync'
-import { withoutPast } from '../sync/without-past'
+import { withoutOldSnapshot, withoutPast } from '../sync/without-past'
 import type { Told } from './class-data'
 import { carryOut } from './class-data'
 import type { ClassSettings } from './class-settings'
@@ -48,7 +48,9 @@ export function joinCopy(
   const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
   const copy = known ?? newCopy(context, settings, hidden)
   const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
-  tellCopy(context, { ...joined, peers: new Set(copy.peers).add(told.peer) }, told)
+  // Single rows are up to date, and would have to wait for the changes after the snapshot.
+  const sync = copy.omitted === copy.hidden ? joined.sync : withoutOldSnapshot(joined.sync)
+  tellCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(told.peer) }, told)
 }
 
 const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))

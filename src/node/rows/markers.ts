@@ -46,9 +46,12 @@ export const withoutMarkers = ({ names, isInverse }: FieldSet): FieldSet =>
     isInverse,
   )
 
+/** Returns the marker of the user whose rows a store has, if there is one. */
+export const usersIn = (fields: FieldSet, of: DataClass): string[] => withKind(fields, of, '@')
+
 /** Returns hidden fields that do not depend on the user, so that all users can share a copy. */
 export function withoutUser(fields: FieldSet, of: DataClass): FieldSet {
-  const users = withKind(fields, of, '@')
+  const users = usersIn(fields, of)
   const rest = [...fields.names].filter(name => !users.includes(name))
   return users.length === 0 ? fields : fieldSet(rest, fields.isInverse)
 }

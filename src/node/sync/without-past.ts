@@ -29,3 +29,10 @@ export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<An
   }
   return next
 }
+
+/** Returns the state without a snapshot that changes have followed, so that a new peer gets them in one message. */
+export function withoutOldSnapshot(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+  const { snapshot, outbox } = view as SyncState<AnyCrdt>
+  const next = { ...view, snapshot: undefined }
+  return snapshot === undefined || snapshot.upTo === outboxEnd(outbox) ? view : next
+}

@@ -79,17 +79,17 @@ export class Facts {
     if (!this.isAlwaysPermitted(change, user)) return false
     if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
     const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
-    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user)
+    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user) && !this.editsLostRow(change)
   }
 
   /** The exception "Pending edits of the lost content are rejected, also if they arrive before a client that restores it". */
-  editsLostRow(change: Change, failedMs: number): boolean {
+  editsLostRow(change: Change, failedMs = Number.POSITIVE_INFINITY): boolean {
     return this.history.changes.some(
       other =>
         other.number < change.number &&
         this.lossesOf(other).some(({ atMs }) => atMs <= failedMs) &&
-        (other.life !== change.life || !this.mayRestore(other, change.life.user)) &&
-        other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)),
+        other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)) &&
+        (other.life !== change.life || !this.mayRestore(other, change.life.user)),
     )
   }
 
@@ -111,9 +111,11 @@ export class Facts {
 
   /** An edit keeps a row that another tab deletes meanwhile, and so returns the bad title of that row. */
   writesBadToken({ effects }: Change): boolean {
-    return effects.some(
-      ({ field, adds, touches }) => adds.some(isBad) || (this.traitsOf(field).keeps === true && touches.some(isBad)),
-    )
+    return effects.some(({ field, adds, touches }) => {
+      // So does a blind write under `onConflict`.
+      const { keeps, hasRows, hasWholeRows } = this.traitsOf(field)
+      return adds.some(isBad) || ((keeps || (hasRows && hasWholeRows)) && touches.some(isBad))
+    })
   }
 
   /**
