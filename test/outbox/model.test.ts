@@ -120,12 +120,12 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
 describe.skipIf(only !== undefined)('the model finds that', () => {
   test.each(mutants.map(mutant => [mutant.name, mutant] as const))(
     '%s',
-    async (_, { seed: known, apply }) => {
+    async (_, { seed: known, apply, kind }) => {
       // A change of the protocol can shift the timing of a run, so later seeds may stand in for the known one.
       for (const seed of seedsFrom(known, 300)) {
         const restore = apply()
-        const { findings } = await runSchedule(scheduleOf(seed)).finally(restore)
-        if (findings.length === 0) continue
+        const { findings } = await runSchedule(scheduleOf(seed), kind).finally(restore)
+        if (!findings.some(finding => finding.kind === (kind ?? finding.kind))) continue
         expect((await runSchedule(scheduleOf(seed))).findings, `seed ${seed} without the mistake`).toEqual([])
         return
       }

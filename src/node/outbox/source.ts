@@ -33,7 +33,7 @@ import type { ClassSettings } from '../replicated/class-settings'
 import { hearMessage, tellMachines } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
-import { markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
+import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
 import { agree, canCombine, hasLostRewrite, listedFields, waitsForMissing, withoutHidden } from './agreement'
 import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
 import { claimOf } from './follow'
@@ -91,7 +91,9 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
 function startSync(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, asked: Follow): void {
   const { event, [of]: link } = contactOf(context, from)
   const isAuthority = context.outbox.role === 'authority'
-  const told = { kind: 'connected', peer: from, role: isAuthority ? 'client' : event.role } as const
+  // A client gets all changes in one message, as its single rows come in one patch.
+  const isClient = isAuthority || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
+  const told = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
   // Loaded now, so that the follower does not wait for a timer.

@@ -371,10 +371,12 @@ export class Facts {
 
   /** The limit that a relay server restores nothing of a lost change, after 30 s, if the user may restore only a part of it. */
   isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
-    const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
+    const { topology, hasRows } = this.schedule
+    // An edge can also lose what its server has saved.
+    const losses = hasRows && hasEdge(this.schedule) ? this.history.losses : this.lossesOf(lost)
+    const hasWaited = losses.some(({ atMs }) => lost.atMs <= atMs && atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
     // A client without some rows never has a whole repair, which any server needs that is cut off from the others.
-    const { topology, hasRows } = this.schedule
     return hasWaited && (hasRows ? serversOf(topology).length > 1 : topology === 'relay' && isRestricted)
   }
 

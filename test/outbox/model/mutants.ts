@@ -1,17 +1,25 @@
 // Plausible mistakes in the outbox. Each replaces one function of src/ with a wrapper while the model runs.
 
 import { emptyContext, merge } from 'meldkit'
+import type { ReplicaId } from '../../../src/core/clock/replica-id'
+import { getOf } from '../../../src/core/clock/replica-map'
 import * as checks from '../../../src/node/outbox/checks'
-import { post } from '../../../src/node/outbox/context'
+import { followerOf, post, setFollower } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'
 import * as holds from '../../../src/node/outbox/holds'
 import * as ledger from '../../../src/node/outbox/ledger'
 import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
+import * as rowCache from '../../../src/node/rows/cache'
+import * as rowFields from '../../../src/node/rows/fields'
+import * as rowNews from '../../../src/node/rows/news'
+import { replicaOf } from '../../../src/replica/replica'
 import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
 import * as feedContent from '../../../src/rooms/feeds/content'
-import { firstSeedOfSeveral, firstSeedWithFeed } from './schedule'
+import * as counterRows from '../../../src/types/counter-rows'
+import type { Finding } from './history'
+import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithRows } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -19,6 +27,8 @@ export interface Mutant {
   readonly seed: number
   /** Makes the mistake, and returns a function that removes it. */
   readonly apply: () => () => void
+  /** The finding that it must cause. Default: any. */
+  readonly kind?: Finding['kind']
 }
 
 /** Vitest reads an import from its module on each call, so other modules call the replacement too. */
@@ -120,5 +130,67 @@ export const mutants: readonly Mutant[] = [
     name: 'an edge passes on forbidden entries',
     seed: firstSeedOfSeveral,
     apply: replacing(deciding, 'checkAtEdge', () => (_, __, entry) => entry),
+  },
+  {
+    name: 'a row keeps the deleted text of an earlier owner',
+    seed: firstSeedWithRows,
+    kind: 'leak',
+    apply: replacing(rowFields, 'withoutPast', () => (_, cell) => cell),
+  },
+  {
+    name: 'a changed row is sent without asking the read rule',
+    seed: firstSeedWithRows,
+    kind: 'leak',
+    apply: replacing(
+      rowNews,
+      'nextNews',
+      real =>
+        (reader, ...rest) =>
+          real({ ...reader, canRead: undefined }, ...rest),
+    ),
+  },
+  {
+    name: 'a row that enters a filter is not sent',
+    seed: firstSeedWithRows,
+    kind: 'diverged',
+    apply: replacing(
+      rowNews,
+      'nextNews',
+      real =>
+        (reader, [, after], ...rest) =>
+          real(reader, [after, after], ...rest),
+    ),
+  },
+  {
+    name: 'a writer counts on after it has lost the row with its total',
+    seed: firstSeedWithRows,
+    kind: 'lost',
+    apply: replacing(rowCache, 'finish', real => (draft, isLive) => {
+      const { id } = followerOf(draft.context, draft.of).shown
+      real(draft, isLive)
+      const { shown } = followerOf(draft.context, draft.of)
+      setFollower(draft.context, draft.of, { shown: replicaOf(id, shown, shown.log) })
+    }),
+  },
+  {
+    name: 'a new writer takes over the totals of the old one',
+    seed: firstSeedWithRows,
+    kind: 'doubled',
+    apply() {
+      const earlier = new Map<ReplicaId, ReplicaId>()
+      const restorers = [
+        replacing(rowCache, 'finish', real => (draft, isLive) => {
+          const { id } = followerOf(draft.context, draft.of).shown
+          real(draft, isLive)
+          const next = followerOf(draft.context, draft.of).shown.id
+          if (next !== id) earlier.set(next, id)
+        })(),
+        replacing(counterRows, 'addCount', real => (scope, by) => {
+          const old = getOf(scope.peek(), scope.writer) ? undefined : earlier.get(scope.writer)
+          real(scope, by + ((old && getOf(scope.peek(), old)?.sum) || 0))
+        })(),
+      ]
+      return () => restorers.forEach(restore => void restore())
+    },
   },
 ]
