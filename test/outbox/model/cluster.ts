@@ -351,8 +351,9 @@ export class Cluster {
   private async startTab(by: string): Promise<void> {
     const { world, history } = this
     const device = this.devices.get(userOf(by))!
-    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version, onDemand } = device
-    const life: Life = { by, user, version, survives: true, isLast: this.isEnding, rejections: [] }
+    const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version } = device
+    const onDemand = device.onDemand?.[version - 1]
+    const life: Life = { by, user, version, onDemand, survives: true, isLast: this.isEnding, rejections: [] }
     const refusals = new Set<string>()
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },

@@ -10,6 +10,7 @@ export interface Life {
   readonly user: string
   /** The version of its schema. */
   readonly version: number
+  readonly onDemand?: readonly string[] | undefined
   /** True while it runs, and after it has closed with its disk. */
   survives: boolean
   /** True for the last opening, when all faults are long over. */

@@ -150,15 +150,15 @@ export const mutants: readonly Mutant[] = [
     ),
   },
   {
-    name: 'a row that enters a filter is not sent',
+    name: 'the rows of a new filter are not sent',
     seed: firstSeedWithRows,
     kind: 'diverged',
     apply: replacing(
       rowNews,
       'nextNews',
       real =>
-        (reader, [, after], ...rest) =>
-          real(reader, [after, after], ...rest),
+        (reader, [before, after], ...rest) =>
+          real(reader, [new Map([...before, ...after]), after], ...rest),
     ),
   },
   {

@@ -49,15 +49,16 @@ export class RowChecks {
     const { history } = this
     for (const [found] of text.matchAll(contentPattern)) {
       const token = titleOf(found)
-      const field = this.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
-      if (field === undefined) continue
+      const map = this.fields.find(({ name }) => history.creators.has(keyOf(name, token)))
+      if (map === undefined) continue
+      const field = map.name
       const { life, atMs, effects } = history.creators.get(keyOf(field, token))!
       if (life.user === user || history.toldKeys.has(keyOf(user, found))) continue
       const names = life.version > 1 ? [token, effects.find(each => each.field === field)?.slot ?? ''] : [token]
       const owners = names.flatMap(name => [...(history.owners.get(keyOf(field, name)) ?? [])])
       const roles = rolesOf(history, user, atMs - 1000)
       history.count(`row in ${where}`)
-      if (!roles.some(role => mayRead(role, field) && owners.some(owner => mayReadOwner(role, owner))))
+      if (!roles.some(role => mayRead(role, field) && ['', ...owners].some(owner => mayReadOwner(role, map, owner))))
         history.find('leak', `${user} has ${found} of ${field} in ${where}`)
     }
   }
@@ -75,12 +76,13 @@ export class RowChecks {
 
   /** Returns how the rows of a tab differ from those that it must have at rest. */
   differences(server: Running, tab: Running, textOf: (value: unknown) => string): string[] {
-    const { by, user, isLast } = tab.life
+    const { by, user, isLast, onDemand } = tab.life
     const role = this.cluster.roleOf(user)
-    const { onDemand, lacksUndo } = this.cluster.devices.get(user)!
-    return this.fields.flatMap(({ name }) => {
+    const { lacksUndo } = this.cluster.devices.get(user)!
+    return this.fields.flatMap(map => {
+      const { name } = map
       if (!mayRead(role, name)) return rowsIn(tab, name).size > 0 ? [`${by} has rows of the hidden ${name}`] : []
-      const readable = new Map([...rowsIn(server, name)].filter(([, row]) => mayReadRow(role, row)))
+      const readable = new Map([...rowsIn(server, name)].filter(([, row]) => mayReadRow(role, map, row)))
       const own = tab.subscriptions.filter(({ field }) => field === name)
       const filters = onDemand?.includes(name) ? own.map(({ filter }) => filter) : [{}]
       const held = rowsIn(tab, name)
@@ -154,15 +156,16 @@ export class RowChecks {
     const { life, atMs, counts, complete } = sighting
     const roles = rolesOf(history, life.user, 0, atMs)
     if (!roles.every(role => mayRead(role, field)) || life.version < change.life.version) return false
-    if (!facts.traitsOf(field).hasRows) return field !== 'later'
+    const map = this.fields.find(({ name }) => name === field)
+    if (map === undefined) return field !== 'later'
     const [title = token] = facts.ancestorsOf(field, token)
     const owners = [...(history.owners.get(keyOf(field, title)) ?? [])]
-    if (!roles.every(role => owners.every(owner => mayReadOwner(role, owner)))) return false
+    if (!roles.every(role => owners.every(owner => mayReadOwner(role, map, owner)))) return false
     const creator = history.creators.get(keyOf(field, title))!
     // A blind write can arrive before its row, and a lost row can return later.
     if (title !== token) return !!counts.get(field)?.get(title) && facts.lossesOf(creator).length === 0
     return (
-      !this.cluster.devices.get(life.user)!.onDemand?.includes(field) ||
+      !life.onDemand?.includes(field) ||
       complete.some(([name, filter]) => name === field && !filter.where && selects(filter, key, {}))
     )
   }

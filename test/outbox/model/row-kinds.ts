@@ -36,12 +36,15 @@ function place(edit: CardEdit, pen: Pen): void {
   edit.column.set(any(columns, pen))
 }
 
+function vote({ votes }: CardEdit, pen: Pen): void {
+  const weight = pen.weight('any')
+  votes[weight > 0 ? 'increment' : 'decrement'](Math.abs(weight))
+}
+
 function fill(edit: CardEdit, pen: Pen): void {
-  const choice = pen.below(4)
-  if (choice < 2) {
-    const weight = pen.weight('any')
-    edit.votes[weight > 0 ? 'increment' : 'decrement'](Math.abs(weight))
-  } else if (choice === 2 && edit.labels !== undefined) edit.labels.add(pen.token())
+  const choice = pen.below(3)
+  if (choice === 0) vote(edit, pen)
+  else if (choice === 1 && edit.labels !== undefined) edit.labels.add(pen.token())
   else edit.note.insert(0, pen.token())
 }
 
@@ -73,6 +76,15 @@ const ofCard =
       },
     )
 
+/** Makes an edit of a card that the store need not have, and that its user may not be allowed to read. */
+const ofAnyCard =
+  (use: (edit: CardEdit, pen: Pen) => unknown): Edits[string] =>
+  (edit, _, pen) =>
+    pen.anyRow((key, title) => {
+      pen.inside(title)
+      use(edit.at(pen.slot(key)), pen)
+    })
+
 /** Each card has a key of its own. */
 const ownKeys: Edits = {
   add(edit, _, pen) {
@@ -85,12 +97,8 @@ const ownKeys: Edits = {
   erase: ofCard(erase),
   give: ofCard((edit, _, pen) => edit.owner.set(any(owners, pen))),
   move: ofCard((edit, _, pen) => edit.column.set(any(columns, pen))),
-  // The store need not have this card, and its user may not be allowed to read it.
-  blind: (edit, _, pen) =>
-    pen.anyRow((key, title) => {
-      pen.inside(title)
-      fill(edit.at(pen.slot(key)), pen)
-    }),
+  blind: ofAnyCard(fill),
+  vote: ofAnyCard(vote),
   remove: (edit, value, pen) =>
     pen.some(
       [...value].filter(([, { title }]) => title),
@@ -109,6 +117,7 @@ const reusedKeys: Edits = {
     fill(edit.at(key), pen)
   },
   blind: (edit, _, pen) => fill(edit.at(pen.slot(any(sharedKeys, pen))), pen),
+  vote: (edit, _, pen) => vote(edit.at(pen.slot(any(sharedKeys, pen))), pen),
   erase: (edit, value, pen) => pen.some([...value], ([key, card]) => erase(edit.at(pen.slot(key)), card, pen)),
   remove: (edit, value, pen) =>
     pen.some([...value.keys()], key => {

@@ -11,11 +11,11 @@ export interface RowUser extends Pick<Role, 'teams'> {
   readonly name: string
 }
 
-export const mayReadOwner = ({ teams }: Role, owner: string): boolean =>
-  owner === 'all' || (owner !== '' && (teams?.includes(owner) ?? true))
+export const mayReadOwner = ({ teams }: Role, { isPublic }: Field, owner: string): boolean =>
+  isPublic || owner === 'all' || (owner !== '' && (teams?.includes(owner) ?? true))
 
-export const mayReadRow = (role: Role, row: unknown): boolean =>
-  valuesIn(row).some(({ owner }) => mayReadOwner(role, owner))
+export const mayReadRow = (role: Role, field: Field, row: unknown): boolean =>
+  valuesIn(row).some(({ owner }) => mayReadOwner(role, field, owner))
 
 export const tokensOfRow = ({ kind }: Field, row: unknown): readonly string[] =>
   row === undefined ? [] : kinds[kind]!.tokens(new Map([['', row]]) as never)
@@ -38,8 +38,8 @@ export function rowRulesOf(
 ): RowRules<unknown, RowUser> {
   const read: RowRules<unknown, RowUser>['read'] = ({ user, key, row }) => {
     recordOwners(history, field, key, row)
-    if (mayReadRow(user, row)) return true
-    const isRight = rolesOf(history, user.name, now() - 1000).some(role => !mayReadRow(role, row))
+    if (mayReadRow(user, field, row)) return true
+    const isRight = rolesOf(history, user.name, now() - 1000).some(role => !mayReadRow(role, field, row))
     if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs: now() })
     return false
   }
@@ -49,5 +49,5 @@ export function rowRulesOf(
     // The reason quotes the row, so that it is a leak if it reaches another user.
     return !tokens.some(isBad) || `${field.name} has a bad token in ${tokens.join('')}`
   }
-  return isLax ? { read } : { read, write }
+  return { ...(!field.isPublic && { read }), ...(!isLax && { write }) }
 }

@@ -20,11 +20,17 @@ export function withRows(
   { below, pick, has }: Dice,
   change: (by: string, fields: readonly Field[]) => Step,
 ): Schedule {
-  const { fields, topology } = schedule
-  const [cards, slots] = fields as [Field, Field]
-  const tags = fields.find(({ name }) => name === 'tags')!
+  const { topology } = schedule
   // Without roles, a reloaded store does not know that it has a server, and follows any neighbor.
   const hasHub = below(6) === 0 && schedule.hasRoles
+  const fields = schedule.fields.map((field, at) =>
+    at < 2 && !hasHub && below(4) === 0 ? { ...field, isPublic: true } : field,
+  )
+  const [cards, slots] = fields as [Field, Field]
+  const tags = fields.find(({ name }) => name === 'tags')!
+  const someMaps = (): string[] => [cards.name, slots.name].filter(() => below(2) === 0)
+  /** Sometimes an upgrade changes the option. */
+  const drawOnDemand = (first = someMaps()) => [first, below(4) === 0 ? someMaps() : first]
   const roles = new Map<string, Role>()
   function withTeams(user: string, role: Role): Role {
     // A user who reads no such map has nothing to hide from the others on a hub.
@@ -36,7 +42,7 @@ export function withRows(
     (user): User => ({
       ...user,
       role: withTeams(user.name, user.role),
-      onDemand: [cards.name, slots.name].filter(() => below(2) === 0),
+      onDemand: drawOnDemand(),
       lacksUndo: below(2) === 1,
       isOnHub: hasHub && user.tabs === 1,
     }),
@@ -66,23 +72,24 @@ export function withRows(
       edits: [{ field: field.name, edit: name }],
       pick: below(1e6),
     })
-    const blind = (): Step => edit(field.kind.endsWith('Seats') ? 'add' : 'blind')
+    const vote = edit(field.kind.endsWith('Seats') ? 'add' : 'vote')
     const unsubscribe: Step = { do: 'unsubscribe', by, field: field.name }
     const wait: Step = { do: 'wait', ms: pick([1, 20, 300]) }
-    const choice = below(24)
+    const choice = below(26)
     if (choice < 11) return [change(by, below(2) === 0 ? [field] : [field, tags]), wait]
     if (choice < 13) return [edit('add'), wait]
     if (choice < 14) return [change('server', [field, tags])]
     if (choice < 18) return [subscribe(by, field), wait]
     if (choice < 20) return [unsubscribe]
     // Write to a row, lose it, and write to it again.
-    if (choice < 21) return [blind(), blind(), unsubscribe, { do: 'wait', ms: dropMs }, blind(), blind()]
+    if (choice < 21) return [vote, unsubscribe, { do: 'wait', ms: dropMs }, vote]
+    if (choice < 23) return [vote, { do: 'wait', ms: 300 }, vote]
     return has('permissions') ? [{ do: 'permit', user, role: withTeams(user, roles.get(user)!) }, wait] : []
   }
 
   const first = users.flatMap(({ name, onDemand = [] }) =>
     [cards, slots].flatMap(field =>
-      onDemand.includes(field.name) && below(3) > 0 ? subscribe(`${name} 1`, field) : [],
+      onDemand.flat().includes(field.name) && below(3) > 0 ? subscribe(`${name} 1`, field) : [],
     ),
   )
   const steps = schedule.steps.flatMap(step => [
@@ -90,5 +97,5 @@ export function withRows(
     step.do === 'permit' ? { ...step, role: withTeams(step.user, step.role) } : step,
   ])
   const hasFeed = topology.startsWith('rooms') && below(3) === 0
-  return { ...schedule, hasRows: true, ...(hasFeed && { hasFeed }), users, steps: [...first, ...steps] }
+  return { ...schedule, hasRows: true, ...(hasFeed && { hasFeed }), fields, users, steps: [...first, ...steps] }
 }

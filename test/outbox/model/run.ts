@@ -166,7 +166,7 @@ class Run {
         else cluster.serverVersion = 2
         return cluster.start(step.by)
       case 'subscribe':
-        if (device!.onDemand?.includes(step.field)) history.count('rows on demand')
+        if (device!.onDemand?.[device!.version - 1]?.includes(step.field)) history.count('rows on demand')
         return cluster.with(step.by, running => cluster.subscribe(running, step.field, step.filter))
       case 'unsubscribe':
         return cluster.unsubscribe(step.by, step.field)

@@ -58,6 +58,8 @@ export interface Field {
   readonly of: DataClass
   /** The first version of the schema that has it. */
   readonly since: number
+  /** True for a map with rules per row that has no read rule. */
+  readonly isPublic?: boolean
 }
 
 /** A missing list means all fields. */
@@ -79,7 +81,8 @@ export interface User {
   readonly undoGroupMs: number
   /** The first tab connects to the server. So does the second, but not the third. */
   readonly tabs: number
-  readonly onDemand?: readonly string[]
+  /** The option `onDemand` in each version of the schema. */
+  readonly onDemand?: readonly (readonly string[])[]
   /** True if its stores have no undo history, which would keep the rows that they have written. */
   readonly lacksUndo?: boolean
   /** True if the user shares a channel with other users. */
