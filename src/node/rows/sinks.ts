@@ -10,7 +10,7 @@ import { contactOf, setContact, setOutbox } from '../outbox/context'
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
-import { withoutOldSnapshot } from '../sync/without-past'
+import { withoutOutbox } from '../sync/without-past'
 import type { RowMap, RowsSettings } from './fields'
 import { type Filter, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
@@ -82,8 +82,8 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
     if (names.length === 0) return undefined
     const maps = settings.maps.filter(map => map.of === of && names.includes(map.name) && !hasField(hidden, map.name))
-    // An older snapshot would show the other fields of a change before its rows.
-    if (context.outbox.role === 'follower') context[of] = { ...context[of], sync: withoutOldSnapshot(context[of].sync) }
+    // Several messages would show the other fields of a change before its rows.
+    if (context.outbox.role === 'follower') context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
     const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
     return {

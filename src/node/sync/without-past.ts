@@ -1,5 +1,5 @@
 /**
- * Makes a sync machine forget deleted text, so that a new peer cannot receive it.
+ * Makes a sync machine forget its past, so that a new peer receives no deleted text and no earlier version.
  */
 
 import { logDropFirst, logRelease } from '../../core/collections/log'
@@ -15,6 +15,14 @@ import type { SyncState } from './sync-state'
  * The replica must have been without history when the outbox was last empty.
  */
 export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+  const state = withoutOutbox(view) as SyncState<AnyCrdt>
+  const { replica } = state
+  if (state === view) return view
+  return { ...state, replica: replicaOf(replica.id, withoutHistory(type, replica), emptyDeltaLog()) }
+}
+
+/** Returns the state without its outbox and snapshot, so that a peer that is behind catches up in one message. */
+export function withoutOutbox(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   const state = view as SyncState<AnyCrdt>
   const { replica, outbox } = state
   if (outbox.entries.length === 0) return state
@@ -22,7 +30,6 @@ export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<An
   const milestones = [{ number: outboxEnd(outbox), before: replica.seen, bytes: outbox.bytes }]
   const next: SyncState<AnyCrdt> = {
     ...state,
-    replica: replicaOf(replica.id, withoutHistory(type, replica), emptyDeltaLog()),
     outbox: { ...outbox, entries, milestones, known: [] },
     begin: undefined,
     snapshot: undefined,

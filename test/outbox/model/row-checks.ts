@@ -163,7 +163,10 @@ export class RowChecks {
     if (!roles.every(role => owners.every(owner => mayReadOwner(role, map, owner)))) return false
     const creator = history.creators.get(keyOf(field, title))!
     // A blind write can arrive before its row, and a lost row can return later.
-    if (title !== token) return !!counts.get(field)?.get(title) && facts.lossesOf(creator).length === 0
+    const isHeld = !!counts.get(field)?.get(title)
+    if (title !== token && (!isHeld || facts.lossesOf(creator).length > 0)) return false
+    // A row that its user has written may be there only for a pending change.
+    if (isHeld && title !== token && !facts.hasWrittenRow(life.user, field, key)) return true
     return (
       !life.onDemand?.includes(field) ||
       complete.some(([name, filter]) => name === field && !filter.where && selects(filter, key, {}))
