@@ -180,7 +180,9 @@ export function growCopies(
       stale.push(...copy.peers)
     else {
       const next = revives ? { ...copy, hasRevivals: true } : copy
-      tellCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta })
+      // One patch has the rows of the whole step, so one message must have the other fields.
+      const canWait = copy.omitted !== copy.hidden && context.gained.some(later => later.of === of)
+      tellCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta, canWait })
     }
   }
   return stale

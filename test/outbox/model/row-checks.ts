@@ -159,7 +159,7 @@ export class RowChecks {
     const map = this.fields.find(({ name }) => name === field)
     if (map === undefined) return field !== 'later'
     const [title = token] = facts.ancestorsOf(field, token)
-    const owners = [...(history.owners.get(keyOf(field, title)) ?? [])]
+    const owners = [title, token].flatMap(each => [...(history.owners.get(keyOf(field, each)) ?? [])])
     if (!roles.every(role => owners.every(owner => mayReadOwner(role, map, owner)))) return false
     const creator = history.creators.get(keyOf(field, title))!
     // A blind write can arrive before its row, and a lost row can return later.
@@ -167,8 +167,9 @@ export class RowChecks {
     if (title !== token && (!isHeld || facts.lossesOf(creator).length > 0)) return false
     // A row that its user has written may be there only for a pending change.
     if (isHeld && title !== token && !facts.hasWrittenRow(life.user, field, key)) return true
+    // A tab may get its rows from one that loads them on demand.
     return (
-      !life.onDemand?.includes(field) ||
+      !this.cluster.devices.get(life.user)!.onDemand?.flat().includes(field) ||
       complete.some(([name, filter]) => name === field && !filter.where && selects(filter, key, {}))
     )
   }
