@@ -170,3 +170,23 @@ test(
     expect([splits, late.orders.value.size]).toEqual([[], 12])
   }),
 )
+
+test(
+  'a client sees no transaction in part if a rejection makes the server accept several in one step',
+  story(true, async w => {
+    await w.serve(schema, asAnn)
+    const line = w.at.line()
+    const [writer, reader] = [await w.open(schema, { peers: [line] }), await w.open(schema, { peers: [w.at.line()] })]
+    await w.pass(1000)
+    const splits = splitsIn(reader)
+    line.cut()
+    for (const item of ['tea', 'forbidden', 'milk'])
+      writer.transaction('eventual', ({ tags, orders }) => {
+        tags.add(item)
+        orders.set(item, { owner: 'ann', item })
+      })
+    line.heal()
+    await w.pass(1000)
+    expect([splits, reader.orders.value.size]).toEqual([[], 2])
+  }),
+)
