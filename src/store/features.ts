@@ -2,6 +2,7 @@
  * The code that a store loads only when an option or an event needs it. That of guarantees is listed in `guarantees/runtimes.ts`.
  */
 import { lazy } from './lazy'
+import { rowsCode } from './rows-code'
 
 const settling = /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change'))
 
@@ -13,7 +14,7 @@ export const features = {
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
   // Loaded by their verb
-  rows: /* @__PURE__ */ lazy('rows', () => import('./rows')),
+  rows: rowsCode,
   backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),

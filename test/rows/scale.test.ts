@@ -171,9 +171,13 @@ test(
     const [{ store }] = [await client('ann'), await client('bob')]
     await w.pass(1000)
     for (const owner of ['bob', 'ann']) {
-      const start = w.now()
-      expect(await w.wait(callsOf<typeof actions>(store).give(owner))).toMatchObject({ kind: 'ok' })
-      expect([w.now() - start < 500, store.orders.value.size]).toEqual([true, Number(owner === 'ann')])
+      const sizes: unknown[] = []
+      void callsOf<typeof actions>(store)
+        .give(owner)
+        .then(({ kind }) => sizes.push(kind, store.orders.value.size))
+      // Without the dots of its edits, a result waits for 2 s.
+      await w.pass(500)
+      expect(sizes).toEqual(['ok', Number(owner === 'ann')])
     }
   }),
 )

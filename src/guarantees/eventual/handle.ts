@@ -9,12 +9,12 @@ import type { RowFilter } from '../../node/rows/filter'
 import { why } from '../../replica/why'
 import type { StoreContext } from '../../store/context'
 import { checkFunction } from '../../store/context'
-import { features } from '../../store/features'
 import { madeWhenRead } from '../../store/made-when-read'
 import type { LocalField } from '../../store/plan'
 import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
 import type { Rows, RowsHandle } from '../../store/rows'
+import { rowsCode } from '../../store/rows-code'
 import type { Runtime } from '../../store/runtime'
 import type { Subscribe } from '../../store/watchers'
 import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
@@ -74,7 +74,7 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
   readonly why: (path?: readonly Scalar[]) => Explanation
 }
 
-/** What the handle of an eventual or causal map has besides. */
+/** The additional method of an eventual or causal map. */
 export interface LocalRows<T extends AnyCrdt> {
   /**
    * Returns the rows that a filter selects. In a field that loads on demand, subscribing to them loads them.
@@ -139,11 +139,11 @@ const loading: Rows<unknown> = { value: /* @__PURE__ */ new Map(), isComplete: f
 
 /** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
 const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
-  const { rows } = features
-  const real = () => rows.isLoaded() && rows.get().localRows(context, place, filter, localReader(context, place))
+  const real = () =>
+    rowsCode.isLoaded() && rowsCode.get().localRows(context, place, filter, localReader(context, place))
   const read = () => (real() || { value: loading }).value
   const late = (): RowsHandle<unknown> => {
-    rows
+    rowsCode
       .load()
       .then(() => {
         read()

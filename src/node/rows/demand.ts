@@ -19,20 +19,10 @@ import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
 import { pinnedRows } from './cache'
 import { cellsIn, digestsOf, type RowsSettings } from './fields'
-import { type Filter, filterOf, isCovered } from './filter'
-import type { Interest, RowsBody, RowsMessage, Want } from './messages'
+import { type Filter, type Filters, filterOf, isCovered } from './filter'
+import { bucketBitsMax, type Interest, type RowsBody, type RowsMessage, type Want } from './messages'
 import { filtersIn } from './sinks'
-import {
-  cachedMaps,
-  type Filters,
-  filtersOf,
-  onlyIn,
-  type RowsContext,
-  type RowsState,
-  rowId,
-  setRows,
-  type WithRows,
-} from './state'
+import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId, setRows, type WithRows } from './state'
 
 /** How long rows stay after their last subscriber has left, and how many such filters there can be. */
 const idleMs = 30_000
@@ -97,7 +87,6 @@ function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
 }
 
 const rowsPerBucket = 8
-const bucketBitsMax = 14
 
 function wantOf(context: RowsContext, settings: RowsSettings, round: number, filters: Filters): Want {
   // After a reset, confirmed state has the dots of a row only if that is sent again.
@@ -107,7 +96,7 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
       cachedMaps(context, settings, of).map(map => {
         const cells = cellsIn(context.rows[of].table, map)
         const bits = Math.min(bucketBitsMax, 32 - Math.clz32(cells.size / rowsPerBucket))
-        return { map: map.name, hashes: digestsOf(map, champEntries(cells), 2 ** bits) }
+        return { map: map.name, hashes: digestsOf(map, champEntries(cells), 1 << bits) }
       }),
     )
   const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {

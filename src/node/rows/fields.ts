@@ -120,6 +120,9 @@ const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 /** Returns the bucket of a key. `count` is a power of two. */
 export const bucketOf = (key: string, count: number): number => hashKey(key, 0) & (count - 1)
 
+/** Hashes have 42 bits. */
+const hashEnd = 0x400_0000_0000
+
 /** Returns one hash for each bucket of some cells. */
 export function digestsOf(map: RowMap, cells: Iterable<readonly [string, unknown]>, count: number): number[] {
   const digests = new Array<number>(count).fill(0)
@@ -127,7 +130,7 @@ export function digestsOf(map: RowMap, cells: Iterable<readonly [string, unknown
     const writer = hashWriter(hashesBy(map.cell)(cell as object))
     writer.value(key)
     const at = bucketOf(key, count)
-    digests[at] = ((digests[at] as number) + writer.hash()) % 2 ** 42
+    digests[at] = ((digests[at] as number) + writer.hash()) % hashEnd
   }
   return digests
 }

@@ -34,6 +34,9 @@ export interface Filter {
   readonly where: readonly (readonly [property: string, value: Scalar])[]
 }
 
+/** Filters by their ids. */
+export type Filters = ReadonlyMap<string, Filter>
+
 const isText = (value: unknown): value is string => typeof value === 'string' && !/\p{Surrogate}/u.test(value)
 const isScalar = (value: unknown): value is Scalar =>
   value === null || typeof value === 'boolean' || isText(value) || Number.isFinite(value)
@@ -89,7 +92,7 @@ function meets(where: Filter['where'], value: unknown): boolean {
 }
 
 /** Returns true if some filters together select every row that `filter` can select. */
-export function isCovered(filter: Filter, by: ReadonlyMap<string, Filter>): boolean {
+export function isCovered(filter: Filter, by: Filters): boolean {
   if (by.has(filter.id)) return true
   const { field, keys, prefix, where } = filter
   const isImplied = ([name, value]: Filter['where'][number]): boolean =>

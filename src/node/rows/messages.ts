@@ -91,12 +91,24 @@ export const filters: Format<readonly Filter[]> = /* @__PURE__ */ listOf<Filter>
   read: from => parseFilter(text.read(from)),
 })
 
+/** A map has at most 2 to this power buckets. */
+export const bucketBitsMax = 14
+
+const hashes: Format<readonly number[]> = {
+  write: listOf(number).write,
+  read(from) {
+    const all = listOf(number).read(from)
+    const isValid = all.length > 0 && all.length <= 1 << bucketBitsMax && (all.length & (all.length - 1)) === 0
+    return isValid ? all : from.head.refuse('a number of buckets that is a power of two', all.length)
+  },
+}
+
 const formats: { readonly [Body in RowsBody as Body['kind']]: Format<Omit<Body, 'kind'>> } = {
   want: recordOf({
     round: number,
     onDemand: listOf(text),
     filters,
-    held: listOf(recordOf<Digests>({ map: text, hashes: listOf(number) })),
+    held: listOf(recordOf<Digests>({ map: text, hashes })),
     dots: recordOf({ eventual: dots, causal: dots }),
   }),
   filters: recordOf({ added: filters, removed: filters }),

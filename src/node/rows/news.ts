@@ -14,9 +14,8 @@ import type { AnyCrdt } from '../../types/contract'
 import { isPlainEdit } from '../replicated/visible-news'
 import { contentOf } from './cells'
 import { addWriters, bucketOf, type Cells, cellsIn, digestsOf, type RowMap, withoutPast } from './fields'
-import { type Filter, matches } from './filter'
+import { type Filter, type Filters, matches } from './filter'
 import type { Digests, PatchEnd } from './messages'
-import type { Filters } from './state'
 
 /** One follower's view of one map. */
 export interface Reader {

@@ -36,7 +36,7 @@ import {
   versionOfCells,
   withCells,
 } from './fields'
-import { type Filter, isCovered } from './filter'
+import { type Filter, type Filters, isCovered } from './filter'
 import type { PatchEnd } from './messages'
 import {
   type Difference,
@@ -51,7 +51,6 @@ import {
 import { filtersIn } from './sinks'
 import {
   cachedMaps,
-  type Filters,
   filtersOf,
   noFilters,
   onlyIn,

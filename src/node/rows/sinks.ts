@@ -5,16 +5,16 @@
 import { memoByIdentity } from '../../core/base/memo'
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { hasField, isHidden } from '../field-set'
-import type { DataClass } from '../node-message'
+import { classes, type DataClass } from '../node-message'
 import { contactOf, setContact, setOutbox } from '../outbox/context'
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
-import type { RowMap, RowsSettings } from './fields'
-import { type Filter, filterOf } from './filter'
+import { dotsBy, type RowMap, type RowsSettings } from './fields'
+import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
 import type { FilterChange, Want } from './messages'
-import { type Filters, filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
+import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
 const newSink: Sink = { want: undefined, wanted: noFilters, streams: undefined, queue: [], delayed: [] }
 
@@ -52,7 +52,12 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
     setContact(context, peer, { event: { ...event, hidden: [...hidden, ...markers] } })
     setOutbox(context, { hidesFields: true })
   }
-  setSink(context, peer, { ...newSink, want })
+  // It stays in memory, so a peer must not fill it with maps and dots that do not exist.
+  const held = settings.maps.flatMap(({ name }) => want.held.find(({ map }) => map === name) ?? [])
+  const onDemand = settings.maps.flatMap(({ name }) => (want.onDemand.includes(name) ? name : []))
+  const [eventual, causal] = classes.map(of => dotsBy(context[of].sync.replica.seen, want.dots[of].ids))
+  const dots = { eventual, causal } as Want['dots']
+  setSink(context, peer, { ...newSink, want: { ...want, filters: [], onDemand, held, dots } })
   setWanted(context, peer, filtersOf(want.filters))
 }
 

@@ -14,13 +14,10 @@ import type { OutboxState } from '../outbox/state'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
 import type { RowMap, RowsSettings, Table } from './fields'
-import type { Filter } from './filter'
+import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, Want } from './messages'
 import type { Holder } from './news'
-
-/** Filters by their ids. */
-export type Filters = ReadonlyMap<string, Filter>
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
 
