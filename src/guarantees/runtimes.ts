@@ -18,7 +18,11 @@ export interface RuntimeEntry {
 }
 
 /** Also needed by `store.update` and `store.members`. */
-export const strongCode = /* @__PURE__ */ lazy('strong data', () => import('./strong/handle'))
+export const strongCode = /* @__PURE__ */ lazy('strong data', async () => {
+  const code = await import('./strong/handle')
+  await code.preload()
+  return code
+})
 
 /** One line for each guarantee. */
 export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {

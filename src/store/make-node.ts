@@ -114,7 +114,8 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   function findPart(name: string): Part | undefined {
     const known = made.get(name)
     if (known !== undefined) return known
-    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === name)
+    const owner = name === 'strong rows' ? 'strong' : name
+    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === owner)
     const part =
       name === 'recovery'
         ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
@@ -122,7 +123,7 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
           ? features.rows.get().rowsPartOf(plan, how.onDemand, options)
           : name === 'calls' || name === 'actions'
             ? features.calls.get().partOf(name, options)
-            : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options)
+            : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options, name)
     if (part !== undefined) made.set(name, part)
     return part
   }

@@ -63,7 +63,9 @@ export function answerOfRows(
   const [before, after] = [change.before, change.after] as [Rows, Rows]
   const old = behindView(before)
   for (const [key, cell] of changedCells(before, after, guarantee === 'strong' || guarantee === 'quorum')) {
-    const [was, row] = [before.get(key), old && contentOf(old.show, key, cell)]
+    const was = before.get(key)
+    // A strong change replaces the whole cell, so it cannot show deleted content again.
+    const row = guarantee === 'strong' ? was : old && contentOf(old.show, key, cell)
     if (row === undefined && change.isPartial) continue
     // This comes first, because the reason of a write rule could quote the row.
     if (read !== undefined && row !== undefined && read({ user: change.user, key, row }) !== true)

@@ -13,8 +13,8 @@ import type { Field, Plan } from './plan'
 export interface Runtime<Declaration = Guaranteed> {
   /** Throws `InvariantError` for fields that cannot keep the guarantee. `members` are those that `open` was given. */
   check?(fields: readonly Field<Declaration>[], plan: Plan, members: readonly string[]): void
-  /** Makes its part of the node. `fields` is empty if only peers have such fields. */
-  part?(fields: readonly Field<Declaration>[], options: NodeOptions): Part
+  /** Makes its part of the node. `fields` is empty if only peers have such fields. `name` tells several parts apart. */
+  part?(fields: readonly Field<Declaration>[], options: NodeOptions, name?: string): Part
   /** Makes the part that tells subscribers of changes, if the members keep its data. */
   livePart?(keys: readonly string[], groups: Groups): Part
   /** Makes the handle of a field. */

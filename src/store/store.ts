@@ -12,6 +12,7 @@ import type { Session } from '../guarantees/session/declaration'
 import type { SessionHandle } from '../guarantees/session/handle'
 import type { Strong } from '../guarantees/strong/declaration'
 import type { StrongHandle, StrongRegisterHandle } from '../guarantees/strong/handle'
+import type { StrongRows } from '../guarantees/strong/handle-rows'
 import type { Weak } from '../guarantees/weak/declaration'
 import type { Said, WeakHandle } from '../guarantees/weak/handle'
 import type { AnyCrdt, Edit, Value } from '../types/contract'
@@ -338,7 +339,7 @@ export type HandleOf<D> =
             : G extends 'strong'
               ? T extends Register<infer V>
                 ? StrongRegisterHandle<V>
-                : StrongHandle<T>
+                : StrongHandle<T> & ([T] extends [MapLike] ? StrongRows<T> : unknown)
               : G extends 'eventual' | 'causal'
                 ? LocalHandle<T, G> & ([T] extends [MapLike] ? LocalRows<T> : unknown)
                 : D extends { readonly handle?: infer Handle }

@@ -12,7 +12,7 @@ import type { NodeStart } from '../../node/node-event'
 import type { StepContext } from '../../node/part'
 import { ballotOf } from '../../quorum/ballot'
 import { emptyCasState } from '../../quorum/cas-state'
-import type { RegisterValue } from '../strong/register-value'
+import { mapOf, type RegisterValue } from '../strong/register-value'
 import { changedData } from '../strong/round'
 import type { SavedRegister, StrongAcceptor } from '../strong/state'
 import { nothingSaved, readRegister, recordsByKey, topOf, withoutDiffs, writeRegister } from '../strong/vote-records'
@@ -38,7 +38,7 @@ export function lastValueOf({ lastValues }: Partial<WithLastValues>, field: stri
   return lastValues?.get(field)?.[0].value?.value
 }
 
-function erase(context: Context, field: string, saved: SavedRegister): void {
+export function erase(context: Context, field: string, saved: SavedRegister): void {
   for (const { key } of [{ key: prefix + field }, ...withoutDiffs(prefix, field, saved)])
     persist(context, key, undefined)
   context.lastValues = context.lastValues.without(field)
@@ -59,7 +59,7 @@ export function loadLastValues(context: Context, { records }: NodeStart): void {
 export function keepLastValue(context: Context, { field, data }: KeepRequest): void {
   const [before, saved = nothingSaved] = context.lastValues.get(field) ?? []
   const isKnown = before !== undefined && changedData(before.value?.value, data).length === 0
-  if (isKnown || isHidden(context.partial.denied, field)) return
+  if (isKnown || isHidden(context.partial.denied, mapOf(field))) return
   const ballot = ballotOf((before?.accepted.counter ?? 0) + 1, '')
   const after: StrongAcceptor = { promised: ballot, accepted: ballot, value: { ...emptyCasState(), value: data } }
   const [changes, next] = writeRegister(prefix, field, saved, before?.value, after)
@@ -70,5 +70,5 @@ export function keepLastValue(context: Context, { field, data }: KeepRequest): v
 /** Deletes the values of the fields that this store may no longer read. */
 export function dropHiddenValues(context: Context): void {
   for (const [field, [, saved]] of context.lastValues)
-    if (isHidden(context.partial.denied, field)) erase(context, field, saved)
+    if (isHidden(context.partial.denied, mapOf(field))) erase(context, field, saved)
 }

@@ -15,6 +15,7 @@ import type { MessageCodec, Part, StepContext } from '../../node/part'
 import { keysChangedIn } from '../../node/part'
 import { type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import { readText, writeText } from '../../node/wire/blobs'
+import { selectionsPart } from '../strong/register-value'
 import { dropHiddenValues, type KeepRequest, keepLastValue, loadLastValues, type WithLastValues } from './last-values'
 
 const kinds = ['watch', 'unwatch', 'changed'] as const
@@ -84,11 +85,7 @@ export function livePart(
     start: loadLastValues,
     request(context, { operation, request }) {
       if (request.kind === 'keep') keepLastValue(context, request)
-      else {
-        const { kind, key, field } = request
-        const watch = context.live.get(key) ?? unwatched
-        update(context, key, { ...watch, fields: listed(watch.fields, field, kind === 'watch') })
-      }
+      else watchField(context, request.key, request.field, request.kind === 'watch')
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
     message(context, from, { kind, key }) {
@@ -102,12 +99,16 @@ export function livePart(
     },
     connected(context, { peer }) {
       dropHiddenValues(context)
-      for (const [key, watch] of context.live)
-        if (isMember(context, peer) && hasReaders(context, watch)) tell(context, [peer], 'watch', key)
-    },
-    disconnected(context, peer) {
       for (const [key, watch] of context.live) {
-        const left = { ...watch, peers: listed(watch.peers, peer, false), sources: listed(watch.sources, peer, false) }
+        if (isMember(context, peer) && hasReaders(context, watch)) tell(context, [peer], 'watch', key)
+        if (watch.peers.includes(peer)) tell(context, [peer], 'changed', key)
+      }
+    },
+    disconnected(context, peer, isRenewed) {
+      for (const [key, watch] of context.live) {
+        // A peer does not watch again when only its permissions are new.
+        const peers = isRenewed ? watch.peers : listed(watch.peers, peer, false)
+        const left = { ...watch, peers, sources: listed(watch.sources, peer, false) }
         // The members that are left may be too few for a read.
         if (watch.sources.includes(peer)) notify(context, key, left)
         else update(context, key, left)
@@ -129,6 +130,12 @@ export function livePart(
   }
 }
 
+/** A field gets its first subscriber, or loses its last. */
+export function watchField(context: Context, key: string, field: string, isOn: boolean): void {
+  const watch = context.live.get(key) ?? unwatched
+  update(context, key, { ...watch, fields: listed(watch.fields, field, isOn) })
+}
+
 /** Returns true if this node learns of changes of a key: it is a member, or one sends it notices. */
 export function isWatching(node: NodeState & WithLive, key: string): boolean {
   return isMember(node, node.self) || (node.live.get(key)?.sources.length ?? 0) > 0
@@ -142,7 +149,9 @@ function listed(names: readonly string[], name: string, isIn: boolean): readonly
 }
 
 function tell(context: Context, peers: readonly string[], kind: LiveMessage['kind'], key: string): void {
-  for (const peer of peers) if (peer !== context.self) send<LiveMessage>(context, peer, { to: 'live', kind, key })
+  // The key of a filter is U+0001 and its id.
+  const message = key[0] === '\u0001' ? { to: selectionsPart, kind, names: [key.slice(1)] } : { to: 'live', kind, key }
+  for (const peer of peers) if (peer !== context.self) send<typeof message>(context, peer, message)
 }
 
 /** Returns true if this node needs the notices of all members. A member that watches it gets these itself. */

@@ -33,7 +33,7 @@ export interface RowType {
 export const strongWriter: ReplicaId = /* @__PURE__ */ replicaId('strong')
 
 /** Returns a version with other rows that has seen what both have seen. It keeps one mark per writer, since it is never merged. */
-function withState(state: AnyChamp, a: Rows, b: Rows = a): Rows {
+export function withState(state: AnyChamp, a: Rows, b: Rows = a): Rows {
   const stamp = Math.max(a.stamp, b.stamp)
   const seen = mapReplicas(joinContexts(a.seen, b.seen), runs => [1, runs.at(-1) as number])
   const chains = mapReplicas(seen, ([, counter]) => [{ counter: counter as number, hash: 1, stamp }])

@@ -11,15 +11,19 @@ import type { NodeReply } from '../../node/node-event'
 import { askMembers } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
 import { checkFunction, refusePromise, unheard } from '../../store/context'
+import { lazy } from '../../store/lazy'
 import type { Field, Plan } from '../../store/plan'
 import { containsType, fieldsWith, keysOf, shownFields } from '../../store/plan'
+import { isDownloaded } from '../../store/platform'
 import type { AskOptions } from '../../store/receipt'
+import type { RowsHandle } from '../../store/rows'
 import type { Runtime } from '../../store/runtime'
 import { checkDeadline } from '../../store/waiters'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { shownType } from '../../types/contract'
 import type { Unreachable } from '../facts'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
+import type { Saveable } from '../live/handle-saved'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
@@ -28,12 +32,13 @@ import { hasRows, recording, type UsedKeys } from '../rows/used-keys'
 import type { Strong } from './declaration'
 import type { CopyOptions, CopyRead } from './engine-copies'
 import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './field-data'
+import type { RowSource } from './handle-rows'
 import { watched } from './handle-warnings'
 import { hiddenProblem } from './hidden-entries'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
 import type { RegisterValue } from './register-value'
-import { checkData, checkSize, datumIn, entriesOf, hasLogs, isPlainDatum } from './register-value'
+import { checkData, checkSize, datumIn, entriesOf, hasLogs, isPlainDatum, selectionsPart } from './register-value'
 import { keepRuns, takeRuns, withDigest } from './result-recovery'
 import { isDigest } from './results'
 
@@ -159,6 +164,11 @@ export interface StrongRegisterHandle<V> extends LiveHandle<V> {
 
 type StrongField = Field<Strong<AnyCrdt>>
 
+const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
+
+/** Loads the code for rows where that costs no download, so that no peer waits for it. */
+export const preload = (): unknown => isDownloaded() || rowsCode.load()
+
 /** What `open` loads for such fields. */
 export const runtime: Runtime<Strong<AnyCrdt>> = {
   check(fields, plan) {
@@ -179,7 +189,8 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
       )
     }
   },
-  part(fields, { changeFilter, groups = {}, sync }) {
+  part(fields, { changeFilter, groups = {}, sync }, name) {
+    if (name === selectionsPart) return rowsCode.get().selectionPart(fields)
     const isReliable = sync?.isReliable === true
     return agreedPart(
       { keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter, isReliable },
@@ -187,13 +198,52 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
     )
   },
   livePart,
-  handle: (context, field) =>
-    withLive(
+  handle(context, field) {
+    const type = shownType(field.type)
+    const saveable = (place: StrongField): Saveable<unknown> => ({
+      read: options => readEntries(context, place, options),
+      show: data => shown(context, place, data),
+    })
+    const methods = isPlainDatum(type) ? registerHandle(context, field) : strongHandle(context, field)
+    const rows = (filter: unknown) => rowsIn(context, { field, whole, saveable }, filter)
+    const whole: LiveHandle<unknown> = withLive(
       context,
       field,
-      isPlainDatum(shownType(field.type)) ? registerHandle(context, field) : strongHandle(context, field),
-      { read: options => readEntries(context, field, options), show: data => shown(context, field, data) },
-    ),
+      /Map$/.test(type.tag) ? { ...methods, rows } : methods,
+      saveable(field),
+    )
+    return whole
+  },
+}
+
+const loading = { value: /* @__PURE__ */ new Map(), isComplete: false, kind: 'pending' } as const
+
+/** Until the code for rows has loaded, they are pending. */
+function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: unknown): RowsHandle<unknown> {
+  const real = () => rowsCode.isLoaded() && rowsCode.get().strongRows(context, source, filter)
+  const read = () => (real() || { value: loading }).value
+  const late: RowsHandle<unknown> = {
+    get value() {
+      return read()
+    },
+    subscribe(listener, options) {
+      let stop: (() => void) | undefined
+      let isOn = true
+      rowsCode
+        .load()
+        .then(() => {
+          if (!isOn) return
+          stop = (real() as RowsHandle<unknown>).subscribe(listener, options)
+          listener(read())
+        })
+        .catch(context.onError)
+      return () => {
+        isOn = false
+        stop?.()
+      }
+    },
+  }
+  return real() || late
 }
 
 /** The handle of a strong register. */

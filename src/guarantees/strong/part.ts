@@ -4,7 +4,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
-import { votingWith } from '../../node/effects'
+import { partFor, votingWith } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
@@ -31,10 +31,10 @@ import {
   strongTimer,
 } from './proposer'
 import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
-import { memoryOf } from './register-value'
+import { memoryOf, selectionsPart } from './register-value'
 import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
-import { leaveRows, lookAtRows, receiveRowsAsk } from './row-server'
+import { leaveRows, lookAtRows, receiveRowsAsk, type WithRowGuard } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
 import type { Ended, StrongAcceptor, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
@@ -54,7 +54,7 @@ type StrongTimer =
 export function agreedPart(
   settings: StrongSettings,
   groups: Groups,
-): Part<WithStrong, StrongMessage, StrongRequest, StrongTimer> {
+): Part<WithStrong & WithRowGuard, StrongMessage, StrongRequest, StrongTimer> {
   const wrong = settings.keys.find(key => key === membersKey || !isValidKey(key))
   invariant(
     wrong === undefined,
@@ -105,11 +105,14 @@ export function agreedPart(
       findMembers(context, event.peer)
       if (event.denied?.length) dropCopies(context)
       if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
+      if (!context.rowGuard && settings.fields.some(({ name }) => event.readers?.has(name)))
+        partFor(context, selectionsPart)?.connected?.(context, event)
     },
-    disconnected(context, peer) {
+    disconnected(context, peer, isRenewed) {
       recordDisconnected(context, peer)
       findMembers(context, peer)
-      leaveRows(context, settings, peer)
+      // A client does not repeat its requests when only its permissions are new.
+      if (!isRenewed) leaveRows(context, settings, peer)
       leaveQueues(context, peer)
       proxyLost(context, peer)
     },

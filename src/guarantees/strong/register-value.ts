@@ -100,6 +100,12 @@ export function fieldOfEntry(entry: string): string {
   return entry.startsWith(layoutPrefix) ? entry.slice(layoutPrefix.length) : entry
 }
 
+/** The name of the part that serves read rules and filters (`selection-part.ts`). */
+export const selectionsPart = 'strong rows'
+
+/** Returns the map that the name of a selection belongs to. Any other name is returned unchanged. */
+export const mapOf = (name: string): string => name.split('\u0001rows ')[0] as string
+
 /** Returns the names of the fields that these entries belong to, each once. */
 export function fieldsOfEntries(entries: readonly string[]): readonly string[] {
   return [...new Set(entries.map(fieldOfEntry))].sort()

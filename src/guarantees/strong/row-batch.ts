@@ -61,11 +61,11 @@ export function rowsOfWriters({ rows }: State, requests: readonly RowRequest[]):
 }
 
 /** Returns the state after all writes that apply. It copies the recorded operations once, and not for each write. */
-export function applyBatch(served: Served, requests: readonly RowRequest[], found: State): State {
+export function applyBatch(served: Served, requests: readonly RowRequest[], found: State, decide = verdictOn): State {
   const known = rowsOfWriters(found, requests)
   let state = found
   for (const request of requests) {
-    const verdict = verdictOn(served, request, state, known)
+    const verdict = decide(served, request, state, known)
     if (verdict.is !== 'applies') continue
     const { value, row } = verdict
     known.set(row.writer, row)
@@ -179,8 +179,10 @@ function written(
   return next
 }
 
+type Data = Extract<RowsAnswer['verdict'], { readonly is: 'data' }>
+
 /** Returns what a client has asked for: single rows, the patches after its version, or whole fields. */
-export function dataFor(served: Served, uses: readonly FieldUse[], data: RegisterValue = {}): RowsAnswer['verdict'] {
+export function dataFor(served: Served, uses: readonly FieldUse[], data: RegisterValue = {}): Data {
   const entries = new Map<string, Entries[string]>()
   const partial: string[] = []
   let canPatch = true

@@ -9,6 +9,7 @@ import { note, send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { votersOf } from '../../node/members'
 import { hiddenFor } from '../../node/replicated/partial-state'
+import type { CasState } from '../../quorum/cas-state'
 import { majorityOf } from '../../quorum/counts'
 import { deny, ownId } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
@@ -16,10 +17,26 @@ import { isReadOnly } from './change-filter'
 import { slowTurnMsMax } from './leader'
 import type { FieldUse, RowsAnswer, RowsAsk, StrongMessage } from './messages'
 import { enqueue } from './proposer'
-import { fieldOfEntry } from './register-value'
-import { applyBatch, dataFor, rowsOfWriters, verdictOn } from './row-batch'
+import { fieldOfEntry, mapOf, type RegisterValue } from './register-value'
+import { applyBatch, dataFor, rowsOfWriters, type Served, verdictOn } from './row-batch'
 import type { RowQueue, RowRequest, Turn } from './row-state'
 import { type BatchWork, type Ended, type StrongContext, type StrongSettings, setRows } from './state'
+
+/** Set once a client has a read rule or a filter (`selection-part.ts`). */
+export interface WithRowGuard {
+  rowGuard?: {
+    /** Returns the replacement of `verdictOn`. */
+    readonly verdicts: (context: StrongContext) => typeof verdictOn
+    readonly dataFor: (
+      context: StrongContext,
+      served: Served,
+      request: RowRequest,
+      data: RegisterValue | undefined,
+    ) => RowsAnswer['verdict']
+    /** Called before the requests of a round are answered. `agreed` is undefined if it has failed. */
+    readonly ended: (context: StrongContext, key: string, agreed: CasState<RegisterValue> | undefined) => void
+  }
+}
 
 const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false }
 
@@ -39,8 +56,9 @@ function setQueue(context: StrongContext, key: string, parts: Partial<RowQueue>)
 /** Denies a request and returns true if it names a field that its client may not read. */
 function deniesHidden(context: StrongContext, { from, uses, name }: RowRequest): boolean {
   const hidden = hiddenFor(context, from)
-  const use = hidden.length === 0 ? undefined : uses.find(each => isHidden(hidden, fieldOfEntry(each.name)))
-  if (use !== undefined) deny(context, from, 'strong', name, `This store may not read ${use.name.slice(0, 256)}.`)
+  const use = hidden.length === 0 ? undefined : uses.find(each => isHidden(hidden, mapOf(each.name)))
+  if (use !== undefined)
+    deny(context, from, 'strong', name, `This store may not read ${mapOf(use.name).slice(0, 256)}.`)
   return use !== undefined
 }
 
@@ -86,7 +104,7 @@ const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean 
   write !== undefined && turns.some(turn => overlap(uses, turn.uses))
 
 /** Starts a round for the waiting requests, unless one is under way. */
-function startBatch(context: StrongContext, settings: StrongSettings, key: string): void {
+function startBatch(context: StrongContext & WithRowGuard, settings: StrongSettings, key: string): void {
   const queue = queueOf(context, key)
   if (queue.waiting.length === 0) return
   lookLater(context, key)
@@ -109,7 +127,9 @@ function startBatch(context: StrongContext, settings: StrongSettings, key: strin
   // The round may go on in later steps.
   const { self, members, schema } = context
   const served = { context: { self, members, schema }, settings, key }
-  const work: BatchWork = { kind: 'batch', prepared: found => applyBatch(served, batch, found), epoch: members.epoch }
+  const decide = context.rowGuard?.verdicts(context)
+  const prepared: BatchWork['prepared'] = found => applyBatch(served, batch, found, decide)
+  const work: BatchWork = { kind: 'batch', prepared, epoch: members.epoch }
   enqueue(context, { id: ownId(context), key, work, isRetry: false })
 }
 
@@ -125,10 +145,16 @@ function answer(
 }
 
 /** Answers the requests of a round from the state that was agreed on. */
-export function batchEnded(context: StrongContext, settings: StrongSettings, { run, outcome }: Ended): void {
+export function batchEnded(
+  context: StrongContext & WithRowGuard,
+  settings: StrongSettings,
+  { run, outcome }: Ended,
+): void {
   const { key, work } = run
   const { batch, waiting } = queueOf(context, key)
   const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
+  const { rowGuard } = context
+  rowGuard?.ended(context, key, agreed)
   if (agreed === undefined) {
     const reason = outcome.kind === 'ok' ? '' : outcome.reason
     const isSent = run.state.isSent || (work.kind === 'batch' && work.epoch !== run.epoch)
@@ -144,7 +170,7 @@ export function batchEnded(context: StrongContext, settings: StrongSettings, { r
   for (const request of batch) {
     const { from, name, uses, write } = request
     if (deniesHidden(context, request)) continue
-    const verdict = verdictOn(served, request, agreed, known)
+    const verdict = (rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
     const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
     const wantsTurn =
       verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, agreed.value)
@@ -160,7 +186,8 @@ export function batchEnded(context: StrongContext, settings: StrongSettings, { r
     else {
       if (wantsTurn)
         turns = [...turns, { from, attempt: name.attempt, uses, untilMs: context.moment.monotonicMs + turnMs }]
-      answer(context, request, agreed.places, agreed.version, dataFor(served, uses, agreed.value))
+      const data = rowGuard?.dataFor(context, served, request, agreed.value) ?? dataFor(served, uses, agreed.value)
+      answer(context, request, agreed.places, agreed.version, data)
     }
   }
   const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)

@@ -1,0 +1,102 @@
+/**
+ * The rows of a strong map that one client receives: those that its filter selects and that its user may read.
+ *
+ * To the client, a selection is a map with its own log. So its ids and patches tell nothing about other rows.
+ */
+
+import { type AnyChamp, champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../core/collections/champ'
+import type { Scalar } from '../../core/collections/key'
+import { type Filter, matches } from '../../node/rows/filter'
+import { withBlobs } from '../../node/wire/blobs'
+import { encode } from '../../replica/encode'
+import type { AnyCrdt } from '../../types/contract'
+import { digestOfRows, patchBetween, type Rows, withState } from './patch'
+import { idAfter, LogTail } from './row-log'
+
+/** A read rule, applied to one user. */
+export type Reader = (key: string, row: unknown) => boolean
+
+export interface Selection {
+  /** The stored name of the map. */
+  readonly field: string
+  readonly filter: Filter | undefined
+  readonly reader: Reader | undefined
+  readonly rows: AnyChamp
+  /** The rows of the last answer, and the id of that version. The id is 0 before the first answer. */
+  readonly sent: AnyChamp
+  readonly id: number
+}
+
+/** A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its cell keeps content. */
+export interface StoredRow {
+  readonly key: string
+  readonly cell: unknown
+  readonly row: unknown
+}
+
+/** Returns the name under which the rows of a filter are read and saved. `mapOf` reverses it. */
+export function selectionName({ field, id }: Filter): string {
+  const bytes = withBlobs(to => to.head.value(id))
+  return `${field}\u0001rows ${idAfter(0, bytes)}`
+}
+
+export function storedRow(type: AnyCrdt, { state }: Rows, key: Scalar): StoredRow {
+  const row = (type.view(state) as ReadonlyMap<Scalar, unknown>).get(key)
+  return { key: key as string, cell: champGet(state, key), row }
+}
+
+type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
+
+const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =>
+  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.(key, row) ?? true)
+
+/** Makes a selection. It scans the map, unless the filter has keys. */
+export function selectionOf(type: AnyCrdt, all: Rows, wanted: Wanted): Selection {
+  const { keys, prefix = '' } = wanted.filter ?? {}
+  const owner = {}
+  let rows: AnyChamp = emptyChamp()
+  const visit = (key: Scalar): void => {
+    const stored = (key as string).startsWith(prefix) ? storedRow(type, all, key) : undefined
+    if (stored && selects(wanted, stored)) rows = champUpdate(rows, key, () => stored.cell, owner)
+  }
+  if (keys === undefined) champEach(all.state as AnyChamp, (_, key) => visit(key))
+  else for (const key of keys) visit(key)
+  return { ...wanted, rows, sent: emptyChamp(), id: 0 }
+}
+
+/** Returns a selection after some rows of its map have changed. It is the same object if none of its own has. */
+export function withChanges(
+  type: AnyCrdt,
+  selection: Selection,
+  changes: readonly StoredRow[],
+  salt: number,
+): Selection {
+  let { rows } = selection
+  for (const stored of changes) {
+    const { key } = stored
+    const [old, cell] = [champGet(rows, key), selects(selection, stored) ? stored.cell : undefined]
+    // A map that has arrived whole from another member has copies of the same rows.
+    const digest = (of: unknown): number => digestOfRows(type, champSingle(key, of), salt)
+    if (old !== cell && (old === undefined || cell === undefined || digest(old) !== digest(cell)))
+      rows = champUpdate(rows, key, () => cell)
+  }
+  return rows === selection.rows ? selection : { ...selection, rows }
+}
+
+/** Returns what a client with the version `held` lacks, and the selection after that is sent. No replaced value is in it. */
+export function entryFor(
+  type: AnyCrdt,
+  selection: Selection,
+  all: Rows,
+  held: number,
+): readonly [Uint8Array | LogTail, Selection] {
+  const { rows, sent, id } = selection
+  const now = withState(rows, all)
+  if (id === 0 || held !== id) {
+    const bytes = encode(type, now)
+    const next = idAfter(0, bytes)
+    return [held === next ? new LogTail(held, []) : bytes, { ...selection, sent: rows, id: next }]
+  }
+  const patch = patchBetween(type, withState(sent, all), now)
+  return [new LogTail(id, patch ? [patch] : []), { ...selection, sent: rows, id: patch ? idAfter(id, patch) : id }]
+}

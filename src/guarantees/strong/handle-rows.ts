@@ -1,0 +1,146 @@
+/**
+ * The handles that `rows` of a strong map returns. This is loaded on first use, together with the node's part for selections.
+ */
+
+import { failed } from '../../core/base/outcome'
+import type { Filter, RowFilter } from '../../node/rows/filter'
+import type { StoreContext } from '../../store/context'
+import type { Field } from '../../store/plan'
+import { type Rows, type RowsHandle, selecting, sharedRows } from '../../store/rows'
+import type { AnyCrdt, Value } from '../../types/contract'
+import type { RowOf } from '../eventual/handle'
+import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
+import type { Saveable } from '../live/handle-saved'
+import { selectionName } from '../rows/selection'
+import { datumIn, selectionsPart } from './register-value'
+import { idleMs } from './selection-client'
+import { type SelectRequest, selectionPart } from './selection-part'
+import { isVoter } from './selection-state'
+
+export { selectionPart }
+
+/** The last known rows of a strong map that a filter selects. They are up to date only if `kind` is `current`. */
+export interface LiveRows<Shown> extends Rows<Shown> {
+  /** `pending` until rows have been read. The map is empty then, and `isComplete` is false. */
+  readonly kind: LiveValue<Shown>['kind']
+  /** Why the rows are not current. It is absent while a read is in progress. */
+  readonly reason?: string
+}
+
+/** What the handle of a strong map has besides. */
+export interface StrongRows<T extends AnyCrdt> {
+  /**
+   * Returns the rows that a filter selects, as a live value. In a field that loads on demand, a subscriber receives only them.
+   *
+   * @example
+   * ```ts
+   * import { lwwMap, strong } from 'meldkit'
+   * import { open } from 'meldkit/store'
+   *
+   * const store = await open({ seats: strong(lwwMap<string>()) })
+   * const unsubscribe = store.seats.rows({ prefix: 'A-' }).subscribe(({ value, kind }) => console.log(value.size, kind))
+   * unsubscribe()
+   * ```
+   *
+   * @see docs/guarantees/strong.md#some-rows
+   */
+  readonly rows: (filter: RowFilter<RowOf<T>>) => RowsHandle<LiveRows<Value<T>>>
+}
+
+type AnyRows = ReadonlyMap<string, unknown>
+
+/** A strong map, and how its handle reads a field. */
+export interface RowSource<F extends Field> {
+  readonly field: F
+  readonly whole: LiveHandle<unknown>
+  readonly saveable: (field: F) => Saveable<unknown>
+}
+
+/** Returns the handle of some rows of a strong map. */
+export function strongRows<F extends Field>(
+  context: StoreContext,
+  source: RowSource<F>,
+  given: unknown,
+): RowsHandle<LiveRows<AnyRows>> {
+  const { field, whole } = source
+  const empty = field.type.view(field.type.bottom)
+  return sharedRows(context, field, given, filter => {
+    const select = selecting(filter)
+    const loaded =
+      context.options.onDemand?.includes(field.label) && !context.strong && onDemand(context, source, filter)
+    // A member has all rows anyway.
+    const chosen = (): LiveHandle<unknown> => (loaded && !isVoter(context.state(), context.self()) ? loaded : whole)
+    let [used, count] = [whole, 0]
+    let last: LiveRows<AnyRows> | undefined
+    const current = (): LiveRows<AnyRows> => {
+      const live = count > 0 ? used : chosen()
+      const { kind, reason, value: all = empty } = live.value
+      const value = select(all as AnyRows)
+      if (last?.value !== value || last.kind !== kind || last.reason !== reason)
+        last = Object.freeze({ value, isComplete: kind !== 'pending', kind, ...(reason !== undefined && { reason }) })
+      return last
+    }
+    const watched = context.watchers.watch(current)
+    return {
+      get value() {
+        return current()
+      },
+      subscribe(listener, options) {
+        if (count++ === 0) used = chosen()
+        const ends = [used.subscribe(() => {}), watched.subscribe(listener, options)]
+        return () => {
+          count--
+          for (const end of ends) end()
+        }
+      },
+    }
+  })
+}
+
+/** Returns the live value of a selection. It stays current for a while after its last subscriber, and is then dropped. */
+function onDemand<F extends Field>(context: StoreContext, source: RowSource<F>, filter: Filter): LiveHandle<unknown> {
+  const name = selectionName(filter)
+  const { read, show } = source.saveable({ ...source.field, name })
+  const made = (): LiveHandle<unknown> =>
+    withLive(
+      context,
+      { ...source.field, name, key: `\u0001${filter.id}` },
+      {},
+      {
+        show,
+        async read(options) {
+          const outcome = await read(options)
+          return outcome.kind !== 'ok' || datumIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
+        },
+      },
+    )
+  const addPart = (): void => {
+    if (!context.isClosed)
+      context.currentNode().shell.request({ to: selectionsPart, kind: 'select' } satisfies SelectRequest)
+  }
+  let live = made()
+  let count = 0
+  let stop: (() => void) | undefined
+  let cancel = (): void => {}
+  function drop(): void {
+    addPart()
+    stop?.()
+    ;[stop, live] = [undefined, made()]
+  }
+  return {
+    get value() {
+      return live.value
+    },
+    subscribe() {
+      cancel()
+      addPart()
+      stop ??= live.subscribe(() => {})
+      count++
+      return () => {
+        if (--count === 0 && !context.isClosed) cancel = context.clock.after(idleMs, drop, false)
+      }
+    },
+  }
+}
+
+const notServed = 'The server sends only whole maps to this store. Update Meldkit on all members, or remove onDemand.'

@@ -1,0 +1,210 @@
+/**
+ * Applies read rules and filters to what a client asks of a register. `row-batch.ts` does the rest.
+ *
+ * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
+ */
+
+import { InvariantError } from '../../core/base/error'
+import { operationIdParts } from '../../core/base/operation-id'
+import { DecodeError } from '../../core/codec/decode-error'
+import { recordOf, valuesEqual } from '../../core/codec/value'
+import { type AnyChamp, champEach } from '../../core/collections/champ'
+import type { Scalar } from '../../core/collections/key'
+import type { TypedField } from '../membership/field-types'
+import { deny, rejectedBy } from '../membership/operations'
+import { decodePatch, type Rows } from '../rows/patch'
+import { LogTail } from '../rows/row-log'
+import { entryFor, type Reader, selectionOf, storedRow, withChanges } from '../rows/selection'
+import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo } from './field-data'
+import type { FieldUse, RowsAnswer } from './messages'
+import { datumIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
+import { dataFor, type Served, type Verdict, verdictOn } from './row-batch'
+import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
+import type { RowRequest } from './row-state'
+import { changedRows, filtersMax, mapNamed, selectorOf, setSelector, startSelecting } from './selection-server'
+import { readersOf, type SelectionContext } from './selection-state'
+import type { Entries } from './state-diff'
+
+type Known = Pick<SelectionContext, 'members' | 'outbox' | 'selected' | 'life'>
+
+/** A version of a map. */
+interface MapVersion {
+  readonly field: TypedField
+  readonly rows: Rows
+}
+
+/** Returns undefined if this member does not declare the map in this register, or cannot decode it. */
+function versionOf({ context, settings, key }: Served, name: string, data: RegisterValue): MapVersion | undefined {
+  const field = mapNamed(settings.fields, name)
+  const versions = versionsKnownTo(context)
+  if (field?.key !== key || !isReadable(field, data, versions)) return undefined
+  return { field, rows: decoded(field, data, versions) }
+}
+
+/** Returns true or false for an existing row, and undefined for an absent one. */
+function mayRead({ field, rows }: MapVersion, reader: Reader, key: Scalar): boolean | undefined {
+  const stored = storedRow(field.type, rows, key)
+  return stored.row === undefined ? undefined : reader(stored.key, stored.row)
+}
+
+const readableKeys = (map: MapVersion, reader: Reader, keys: readonly Scalar[]): readonly Scalar[] =>
+  keys.filter(key => mayRead(map, reader, key))
+
+const otherSchema = 'This map has a read rule, so it needs the same schema as the server. Update the application.'
+
+/** No rows have this hash. */
+const wrongDigest = -1
+
+/** Returns the function that decides about writes, with the read rules and selections of this moment. */
+export function guardedVerdicts({ members, outbox, selected, life }: Known): typeof verdictOn {
+  const known = { members, outbox, selected, life }
+  return (served, request, state, writers) => {
+    const { from, uses, write } = request
+    const readers = readersOf(known, from)
+    // The rules of a client that has left are no longer known.
+    const isGone = !outbox.contacts.has(from)
+    if (write === undefined || !(readers || isGone)) return verdictOn(served, request, state, writers)
+    let problem: string | undefined
+    const checked = uses.map(use => {
+      const reader = readers?.get(use.name)
+      const found = isGone
+        ? wrongDigest
+        : reader
+          ? trueDigest(known, served, request, use, reader, state.value)
+          : use.digest
+      if (typeof found === 'string') problem = found
+      return { ...use, digest: typeof found === 'string' ? wrongDigest : found }
+    })
+    const verdict = verdictOn(served, { ...request, uses: checked }, state, writers)
+    if (verdict.is === 'outdated' && problem !== undefined)
+      return { is: 'denied', reason: rejectedBy(served.context.self, uses.map(use => use.name), problem) } // biome-ignore format: one line
+    const hasRule = isGone || served.settings.fields.some(({ key, name }) => key === served.key && readers?.has(name))
+    return hasRule ? withOwnResult(request, verdict) : verdict
+  }
+}
+
+/**
+ * Returns the hash that a use has on all rows, if the client has assumed the right readable ones. Returns a reason instead if its write
+ * must be denied.
+ */
+function trueDigest(
+  known: Known,
+  served: Served,
+  { from, name, write }: RowRequest,
+  use: FieldUse,
+  reader: Reader,
+  data: RegisterValue = {},
+): number | string {
+  const map = versionOf(served, use.name, data)
+  if (map === undefined) return otherSchema
+  const { field, rows } = map
+  const { keys, digest } = use
+  const isCurrent = keys
+    ? digest === digestOfKeys(field, rows, readableKeys(map, reader, keys), name.attempt)
+    : hasSelection(known, served, from, use, map)
+  if (!isCurrent) return wrongDigest
+  const entry = write && Object.hasOwn(write.entries, use.name) ? write.entries[use.name] : undefined
+  // A whole value would delete the hidden rows.
+  if (entry !== undefined && !(entry instanceof LogTail)) return otherSchema
+  if (entry && keysIn(served, field, entry).some(key => mayRead(map, reader, key) === false))
+    return 'There is no permission to change this row.'
+  return keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(datumIn(data, use.name))
+}
+
+/** Returns true if a client has the rows that it may read of this version of a map. */
+function hasSelection(known: Known, served: Served, peer: string, use: FieldUse, { field, rows }: MapVersion): boolean {
+  const selection = selectorOf(known, served.key, peer).selections.get(use.name)
+  if (selection?.id !== use.digest) return false
+  const before = versionOf(served, use.name, known.selected.get(served.key)?.data ?? {}) as MapVersion
+  return withChanges(field.type, selection, changedRows(field, before.rows, rows), known.life).rows === selection.sent
+}
+
+/** Returns the keys that some patches write. `verdictOn` denies a patch that cannot be decoded. */
+function keysIn({ context }: Served, field: TypedField, { patches }: LogTail): readonly Scalar[] {
+  try {
+    return patches.flatMap(patch => {
+      const { deleted, written } = decodePatch(rowTypeOf(field, {}, versionsKnownTo(context)), patch)
+      const keys = [...deleted]
+      champEach(written.state as AnyChamp, (_, key) => keys.push(key))
+      return keys
+    })
+  } catch (error) {
+    if (error instanceof DecodeError || error instanceof InvariantError) return []
+    throw error
+  }
+}
+
+/** The requests that were applied here. */
+const applied = /* @__PURE__ */ new WeakSet<RowRequest>()
+
+/** Any client can name an operation, and its result may quote hidden rows. So only the store that began it receives that. */
+function withOwnResult(request: RowRequest, verdict: Verdict): Verdict {
+  if (verdict.is === 'applies') applied.add(request)
+  if (verdict.is !== 'done') return verdict
+  const { result } = verdict
+  const sent = request.write?.result
+  const { replica } = operationIdParts(request.name.operation)
+  const isOwn = replica.slice(0, replica.lastIndexOf(':')) === request.from
+  const isEmpty = result === null || valuesEqual(result as never, [])
+  const isSent = applied.has(request)
+    ? valuesEqual(result as never, sent as never)
+    : typeof sent === 'object' && result === sent
+  // The client takes this digest for a result that is no longer stored.
+  return isOwn || isEmpty || isSent ? verdict : { ...verdict, result: { digest: [0, 0] } }
+}
+
+/** A client's selections may hold this many rows, and each row of the map four times. */
+const rowsMin = 10_000
+
+/** Returns what a client has asked for, with selections in place of maps. */
+export function selectedData(
+  context: SelectionContext,
+  served: Served,
+  { from, uses, name: asked }: RowRequest,
+  data: RegisterValue = {},
+): RowsAnswer['verdict'] {
+  const { key } = served
+  if (uses.length > 0 && !context.outbox.contacts.has(from)) return { is: 'failed', reason: 'The connection was lost.' }
+  /** After `failed` alone, the client would ask again until its deadline. */
+  const denied = (reason: string): RowsAnswer['verdict'] => {
+    deny(context, from, 'strong', asked, reason)
+    return { is: 'failed', reason }
+  }
+  const readers = readersOf(context, from)
+  if (selectorOf(context, key, from).isWatching) startSelecting(context, key, from, data)
+  const plain: FieldUse[] = []
+  const entries = new Map<string, Entries[string]>()
+  let canPatch = true
+  for (const use of uses) {
+    const { name, keys, layout } = use
+    const field = mapOf(name)
+    const reader = readers?.get(field)
+    if (reader === undefined && field === name) {
+      plain.push(use)
+      continue
+    }
+    const map = versionOf(served, field, data)
+    if (map === undefined) return denied(`The server declares ${field.slice(0, 256)} differently.`)
+    const { type } = map.field
+    const isShared = layout === layoutHash(type)
+    if (reader && keys && isShared && field === name) {
+      plain.push({ ...use, keys: readableKeys(map, reader, keys) })
+      continue
+    }
+    const { filters, selections } = selectorOf(context, key, from)
+    const filter = filters.get(name)
+    const count = [...selections.values()].reduce((sum, { rows }) => sum + rows.size, 0)
+    if (field !== name && !selections.has(name) && (!filter || count > rowsMin + 4 * map.rows.state.size))
+      return denied(`This store has too many filters. Use at most ${filtersMax}, with few rows in common.`)
+    const before = selections.get(name) ?? selectionOf(type, map.rows, { field, filter, reader })
+    const [entry, after] = entryFor(type, before, map.rows, keys ? 0 : use.digest)
+    startSelecting(context, key, from, data)
+    setSelector(context, key, from, { selections: new Map(selections).set(name, after) })
+    entries.set(name, entry)
+    if (!(entry instanceof LogTail)) entries.set(layoutEntry(name), layoutText(type))
+    canPatch &&= isShared || layout === 0
+  }
+  const rest = dataFor(served, plain, data)
+  const own = recordOf([...entries.keys()], [...entries.values()]) as Entries
+  return { ...rest, entries: { ...rest.entries, ...own }, canPatch: canPatch && rest.canPatch }
+}

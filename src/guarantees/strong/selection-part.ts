@@ -1,0 +1,179 @@
+/**
+ * The part for read rules and filters on strong maps. A node adds it with the first peer or subscriber that has one.
+ */
+
+import { orderedMap } from '../../core/collections/ordered-map'
+import { send } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { NodeMessage } from '../../node/node-message'
+import type { MessageCodec, Part } from '../../node/part'
+import { parseFilter } from '../../node/rows/filter'
+import type { KeepRequest } from '../live/last-values'
+import type { LiveMessage, LiveRequest } from '../live/part'
+import { deny } from '../membership/operations'
+import { isReached } from '../membership/round-trips'
+import type { StrongMessage } from './messages'
+import { fieldOfEntry, mapOf, type RegisterValue, selectionsPart } from './register-value'
+import { findMembers } from './row-client'
+import { dropIdle, dropSelections, eraseLeftRows, sweepLater } from './selection-client'
+import { guardedVerdicts, selectedData } from './selection-guard'
+import { followAcceptors, notifyOfAll, readAgain, roundEnded, setSelector, watchFilter } from './selection-server'
+import {
+  isVoter,
+  readersOf,
+  type SelectionContext,
+  type SelectionMessage,
+  selectionKinds,
+  tell,
+  type WithSelections,
+} from './selection-state'
+import type { StrongSettings } from './state'
+
+type Fields = StrongSettings['fields']
+
+/** Adds the part to a node. */
+export interface SelectRequest {
+  readonly to: typeof selectionsPart
+  readonly kind: 'select'
+}
+
+export const selectionCodec: MessageCodec<SelectionMessage> = {
+  write({ head }, { kind, names }) {
+    head.uint(selectionKinds.indexOf(kind))
+    head.list(names, name => head.value(name))
+  },
+  read({ head }) {
+    const number = head.uint()
+    const kind = selectionKinds[number] ?? head.refuse('a kind of message', number, 'upgrade')
+    const names = head.list(() => {
+      const name = head.value()
+      if (kind === 'watch' || kind === 'unwatch') parseFilter(name)
+      return typeof name === 'string' ? name : head.refuse('a name', name)
+    })
+    return { to: selectionsPart, kind, names }
+  },
+}
+
+const wholeValues =
+  'Update Meldkit and the schema of this store: a map of this field or group has a read rule, and cannot be sent whole.'
+
+/** Makes the part. Without strong fields it only skips its messages. */
+export function selectionPart(fields: Fields): Part {
+  if (fields.length === 0) return { name: selectionsPart, codec: selectionCodec as MessageCodec }
+  const initial: WithSelections = {
+    selected: orderedMap(),
+    renewing: [],
+    ruledMaps: [],
+    isSweepTimed: false,
+    rowGuard: {
+      verdicts: context => guardedVerdicts(context as SelectionContext),
+      dataFor: (context, ...rest) => selectedData(context as SelectionContext, ...rest),
+      ended: (context, key, agreed) => roundEnded(context as SelectionContext, fields, key, agreed),
+    },
+  }
+  const part: Part<SelectionContext, SelectionMessage, SelectRequest | LiveRequest | KeepRequest> = {
+    name: selectionsPart,
+    requests: ['select', 'unwatch', 'keep'],
+    initial: initial as SelectionContext,
+    codec: selectionCodec,
+    request(context, { request }) {
+      // The handle of a filter has waited already.
+      if (request.kind === 'unwatch' && request.field !== mapOf(request.field)) dropSelections(context, [request.field])
+      sweepLater(context)
+    },
+    timer(context) {
+      context.isSweepTimed = false
+      // Offline, saved rows are all that a store has.
+      if (votersOf(context.members).some(name => isReached(context, name))) dropIdle(context, false)
+    },
+    message: (context, from, message) => receive(context, fields, from, message),
+    refuses: (context, from, message) => takesOver(context, fields, from, message),
+    connected: (context, { peer }) => connected(context, fields, peer),
+    disconnected(context, peer, isRenewed) {
+      if (isRenewed) context.renewing = [...context.renewing, peer]
+      for (const [key, { clients }] of context.selected) {
+        if (!isRenewed) setSelector(context, key, peer)
+        // The members that are left may be too few for a read.
+        if (isVoter(context, peer)) for (const client of clients.keys()) notifyOfAll(context, key, client, true)
+      }
+    },
+    followUp: context => followAcceptors(context, fields),
+    afterEvent(context, before) {
+      eraseLeftRows(context, fields, before as unknown as SelectionContext)
+      withholdStates(context)
+    },
+  }
+  return part as unknown as Part
+}
+
+const toLive = (context: SelectionContext, from: string, kind: LiveMessage['kind'], key: string): void =>
+  context.parts.find(({ name }) => name === 'live')?.message?.(context, from, { to: 'live', kind, key } as LiveMessage)
+
+function receive(context: SelectionContext, fields: Fields, from: string, { kind, names }: SelectionMessage): void {
+  if (kind === 'watch' || kind === 'unwatch')
+    for (const id of names) watchFilter(context, fields, from, parseFilter(id), kind === 'watch')
+  else if (!isVoter(context, from) && context.outbox.contacts.get(from)?.event.denied === undefined) return
+  else if (kind === 'changed') {
+    const changed = new Set(names)
+    for (const [key, watch] of context.live)
+      if (watch.fields.some(name => changed.has(name))) toLive(context, from, 'changed', key)
+  } else {
+    context.ruledMaps = names
+    dropIdle(context, true)
+    // The member has sent nothing while it replaced the permissions.
+    if (kind === 'renewed') findMembers(context, from)
+  }
+}
+
+function connected(context: SelectionContext, fields: Fields, peer: string): void {
+  const readers = readersOf(context, peer)
+  const ruled = fields.filter(({ name }) => readers?.has(name))
+  const isRenewed = context.renewing.includes(peer)
+  if (isRenewed) context.renewing = context.renewing.filter(name => name !== peer)
+  if (ruled.length > 0) tell(context, peer, isRenewed ? 'renewed' : 'ruled', ruled.map(({ name }) => name)) // biome-ignore format: one line
+  for (const { key } of ruled) if (context.live.get(key)?.peers.includes(peer)) watchRuled(context, key, peer, true)
+  for (const key of context.selected.keys()) notifyOfAll(context, key, peer)
+  if (isVoter(context, peer)) sweepLater(context)
+}
+
+/** This part sends the notices of a register in which a peer may read only some rows. */
+function watchRuled(context: SelectionContext, key: string, peer: string, isWatching: boolean): void {
+  toLive(context, peer, 'unwatch', key)
+  setSelector(context, key, peer, { isWatching })
+}
+
+const hasRuledEntry = (context: SelectionContext, peer: string, data: RegisterValue = {}): boolean =>
+  Object.keys(data).some(entry => readersOf(context, peer)?.has(fieldOfEntry(entry)))
+
+/** Handles the messages for other parts that a read rule affects. Returns true if those parts must not receive one. */
+function takesOver(context: SelectionContext, fields: Fields, from: string, came: NodeMessage): boolean {
+  if ((came.to !== 'live' && came.to !== 'strong') || !('key' in came)) return false
+  const message = came as LiveMessage | Extract<StrongMessage, { readonly key: string }>
+  const { key, kind } = message
+  if (kind === 'changed' && isVoter(context, from)) readAgain(context, key)
+  const readers = readersOf(context, from)
+  const isRuled = readers !== undefined && fields.some(field => field.key === key && readers.has(field.name))
+  if (kind === 'unwatch' && context.selected.get(key)?.clients.has(from)) watchRuled(context, key, from, false)
+  else if (kind === 'watch' && isRuled) {
+    watchRuled(context, key, from, true)
+    send<LiveMessage>(context, from, { to: 'live', kind: 'changed', key })
+  } else if (
+    (kind === 'ask' || kind === 'proxy ask') &&
+    (isRuled || (readers && hasRuledEntry(context, from, context.strong.acceptors.get(key)?.value?.value)))
+  )
+    deny(context, from, 'strong', message.name, wholeValues)
+  else return false
+  return true
+}
+
+/** A whole state may have been asked for before a read rule applied, or come from another member. */
+function withholdStates(context: SelectionContext): void {
+  for (const [at, effect] of context.effects.entries()) {
+    if (effect.kind !== 'send' || effect.message.to !== 'strong') continue
+    const message = effect.message as StrongMessage
+    if (message.kind !== 'answer' || message.answer.kind !== 'promised') continue
+    const denial: StrongMessage = { to: 'strong', kind: 'denied', name: message.name, reason: wholeValues }
+    if (hasRuledEntry(context, effect.to, message.answer.value?.value))
+      context.effects[at] = { ...effect, message: denial }
+  }
+}

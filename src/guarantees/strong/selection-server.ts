@@ -1,0 +1,197 @@
+/**
+ * Keeps the selections of a member's clients up to date, and notifies only the clients whose rows have changed.
+ *
+ * Another member's notice does not say what has changed. So this member reads the register, and compares.
+ */
+
+import type { AnyChamp } from '../../core/collections/champ'
+import { eachDifference } from '../../core/collections/champ-diff'
+import { orderedMap } from '../../core/collections/ordered-map'
+import { send } from '../../node/effects'
+import type { Filter } from '../../node/rows/filter'
+import { type LiveMessage, watchField } from '../live/part'
+import type { TypedField } from '../membership/field-types'
+import { newAttempt, ownId } from '../membership/operations'
+import type { Rows } from '../rows/patch'
+import { type Selection, type StoredRow, selectionName, storedRow, withChanges } from '../rows/selection'
+import { hasRows } from '../rows/used-keys'
+import { decoded, isReadable, versionsKnownTo } from './field-data'
+import type { StrongMessage } from './messages'
+import { type RegisterValue, selectionsPart } from './register-value'
+import { changedData } from './round'
+import {
+  isVoter,
+  readersOf,
+  type SelectedRegister,
+  type SelectionContext,
+  type Selector,
+  tell,
+} from './selection-state'
+import type { StrongSettings } from './state'
+
+type Fields = StrongSettings['fields']
+
+/** A client can watch this many filters in one register. */
+export const filtersMax = 1000
+
+const idle: Selector = { filters: new Map(), selections: new Map(), isWatching: false, hasRead: false }
+
+const isWatcher = ({ filters, isWatching }: Selector): boolean => isWatching || filters.size > 0
+
+export const selectorOf = ({ selected }: Pick<SelectionContext, 'selected'>, key: string, peer: string): Selector =>
+  selected.get(key)?.clients.get(peer) ?? idle
+
+function setRegister(context: SelectionContext, key: string, parts: Partial<SelectedRegister>): void {
+  const register = {
+    data: {},
+    stored: undefined,
+    clients: orderedMap<Selector>(),
+    ...context.selected.get(key),
+    ...parts,
+  }
+  const isUsed = register.clients.size > 0
+  if (isUsed !== context.selected.has(key)) watchField(context, key, selectionsPart, isUsed)
+  context.selected = isUsed ? context.selected.with(key, register) : context.selected.without(key)
+}
+
+/** Changes what a client selects. Without `parts`, it forgets the client. */
+export function setSelector(context: SelectionContext, key: string, peer: string, parts?: Partial<Selector>): void {
+  const { clients = orderedMap<Selector>() } = context.selected.get(key) ?? {}
+  const next = parts ? clients.with(peer, { ...selectorOf(context, key, peer), ...parts }) : clients.without(peer)
+  setRegister(context, key, { clients: next })
+}
+
+/** Returns the declaration of a map whose rows can be selected. */
+export const mapNamed = (fields: Fields, name: string): Fields[number] | undefined =>
+  fields.find(field => field.name === name && hasRows(field.type) && field.type.tag.endsWith('Map'))
+
+/** A client starts or stops watching a filter. The notice confirms it. */
+export function watchFilter(
+  context: SelectionContext,
+  fields: Fields,
+  peer: string,
+  filter: Filter,
+  isOn: boolean,
+): void {
+  const key = mapNamed(fields, filter.field)?.key
+  if (key === undefined) return
+  const name = selectionName(filter)
+  const before = selectorOf(context, key, peer)
+  const [filters, selections] = [new Map(before.filters), new Map(before.selections)]
+  if (!isOn) for (const map of [filters, selections]) map.delete(name)
+  else if (filters.size < filtersMax) filters.set(name, filter)
+  setSelector(context, key, peer, { filters, selections })
+  if (isOn) tell(context, peer, 'changed', [name])
+}
+
+/** Sends the notices for some selections or fields. */
+function notify(
+  context: SelectionContext,
+  key: string,
+  peer: string,
+  client: Selector,
+  names: readonly string[],
+): void {
+  const filters = names.filter(name => client.filters.has(name))
+  if (filters.length > 0) tell(context, peer, 'changed', filters)
+  if (client.isWatching && filters.length < names.length)
+    send<LiveMessage>(context, peer, { to: 'live', kind: 'changed', key })
+}
+
+/** Makes a client read again all that it watches. Unless `keepsRows`, its rows are then selected again. */
+export function notifyOfAll(context: SelectionContext, key: string, peer: string, keepsRows = false): void {
+  const client = context.selected.get(key)?.clients.get(peer)
+  if (client === undefined) return
+  notify(context, key, peer, client, [key, ...client.filters.keys()])
+  if (!keepsRows) setSelector(context, key, peer, { selections: idle.selections, hasRead: false })
+}
+
+/** Returns the rows that differ between two versions of a map. */
+export function changedRows({ type }: TypedField, before: Rows, after: Rows): readonly StoredRow[] {
+  const changes: StoredRow[] = []
+  eachDifference(before.state as AnyChamp, after.state, key => changes.push(storedRow(type, after, key)))
+  return changes
+}
+
+/** Moves all selections of a register to another version. That costs one rule call per changed row and selection. */
+function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
+  const register = context.selected.get(key) as SelectedRegister
+  const changed = changedData(register.data, data)
+  const versions = versionsKnownTo(context)
+  const known = new Map<string, readonly StoredRow[] | undefined>()
+  /** Returns undefined if the map cannot be decoded. */
+  const moved = (selection: Selection): Selection | undefined => {
+    const field = mapNamed(fields, selection.field) as TypedField
+    if (!known.has(field.name)) {
+      const rowsIn = (version: RegisterValue): Rows => decoded(field, version, versions)
+      const isKnown = isReadable(field, data, versions)
+      known.set(field.name, isKnown ? changedRows(field, rowsIn(register.data), rowsIn(data)) : undefined)
+    }
+    const changes = known.get(field.name)
+    return changes && withChanges(field.type, selection, changes, context.life)
+  }
+  let { clients } = register
+  for (const [peer, client] of changed.length > 0 ? register.clients : []) {
+    const readers = readersOf(context, peer)
+    const names = changed.filter(name => !readers?.has(name))
+    let selections: Map<string, Selection> | undefined
+    for (const [name, selection] of client.selections) {
+      const next = changed.includes(selection.field) ? moved(selection) : selection
+      if (next === selection) continue
+      selections ??= new Map(client.selections)
+      if (next === undefined) selections.delete(name)
+      else selections.set(name, next)
+      names.push(name)
+    }
+    if (selections !== undefined) clients = clients.with(peer, { ...client, selections })
+    notify(context, key, peer, client, names)
+  }
+  setRegister(context, key, { data, clients })
+}
+
+/** Follows what this member has accepted, which is enough for a notice. Returns false if nothing is new. */
+export function followAcceptors(context: SelectionContext, fields: Fields): boolean {
+  for (const [key, { stored }] of context.selected) {
+    const value = context.strong.acceptors.get(key)?.value?.value
+    if (value === stored) continue
+    setRegister(context, key, { stored: value })
+    moveTo(context, fields, key, value ?? {})
+    return true
+  }
+  return false
+}
+
+/** A round has ended. Its answers are made of the agreed state. After a failure, changes could go unnoticed. */
+export function roundEnded(
+  context: SelectionContext,
+  fields: Fields,
+  key: string,
+  agreed: { readonly value: RegisterValue | undefined; readonly places: number } | undefined,
+): void {
+  const register = context.selected.get(key)
+  if (register === undefined) return
+  if (agreed === undefined) {
+    for (const [peer, { hasRead }] of register.clients) if (hasRead) notifyOfAll(context, key, peer)
+    return
+  }
+  const own = context.strong.acceptors.get(key)?.value
+  // The next round may have been accepted in this step already.
+  setRegister(context, key, { stored: own && own.places > agreed.places ? undefined : own?.value })
+  moveTo(context, fields, key, agreed.value ?? {})
+}
+
+/** Makes sure that a register exists for the first selection of an agreed version. */
+export function startSelecting(context: SelectionContext, key: string, peer: string, data: RegisterValue): void {
+  const isNew = !context.selected.has(key)
+  if (!selectorOf(context, key, peer).hasRead) setSelector(context, key, peer, { hasRead: true })
+  if (isNew) setRegister(context, key, { data })
+}
+
+/** Another member has stored a change. Only a member that serves reads joins a round, so that members do not compete. */
+export function readAgain(context: SelectionContext, key: string): void {
+  const { self, selected } = context
+  const clients = [...(selected.get(key)?.clients.values() ?? [])]
+  if (!isVoter(context, self) || !clients.some(client => client.hasRead && isWatcher(client))) return
+  const name = { operation: ownId(context), attempt: newAttempt(context, context.voting.runs), call: 1 }
+  send<StrongMessage>(context, self, { to: 'strong', kind: 'rows ask', key, name, uses: [], write: undefined })
+}

@@ -1,0 +1,80 @@
+/**
+ * The messages and the state of the part that serves selections (`selection-part.ts`).
+ */
+
+import type { OrderedMap } from '../../core/collections/ordered-map'
+import { send } from '../../node/effects'
+import { votersOf } from '../../node/members'
+import type { NodeState } from '../../node/node-state'
+import type { StepContext } from '../../node/part'
+import type { Filter } from '../../node/rows/filter'
+import type { RowReaders } from '../../node/rows/markers'
+import type { WithLive } from '../live/part'
+import type { Selection } from '../rows/selection'
+import { type RegisterValue, selectionsPart } from './register-value'
+import type { WithRowGuard } from './row-server'
+import type { WithStrong } from './state'
+
+export const selectionKinds = ['watch', 'unwatch', 'changed', 'ruled', 'renewed'] as const
+
+/**
+ * `watch` and `unwatch` have ids of filters, and `changed` has names of selections. A member sends `ruled` with the maps whose read
+ * rules apply to the receiver. It sends `renewed` instead if only the permissions are new, and not the connection.
+ */
+export interface SelectionMessage {
+  readonly to: typeof selectionsPart
+  readonly kind: (typeof selectionKinds)[number]
+  readonly names: readonly string[]
+}
+
+/** What one client selects and watches in a register. */
+export interface Selector {
+  /** Its watched filters, by the names of their selections. */
+  readonly filters: ReadonlyMap<string, Filter>
+  /** What it has read from this member. The selection of a whole map has the name of the map. */
+  readonly selections: ReadonlyMap<string, Selection>
+  /** True if it watches the whole register, and a read rule decides about its notices. */
+  readonly isWatching: boolean
+  /** True if it has read from this member, and so relies on its notices. */
+  readonly hasRead: boolean
+}
+
+/** A register with selections. */
+export interface SelectedRegister {
+  /** The version that all its selections are made of. */
+  readonly data: RegisterValue
+  /** The value of this member's acceptor when that was last looked at. */
+  readonly stored: RegisterValue | undefined
+  readonly clients: OrderedMap<Selector>
+}
+
+/** What the part adds to the state of a node. */
+export interface WithSelections extends WithRowGuard {
+  /** On a member: by key. */
+  selected: OrderedMap<SelectedRegister>
+  /** On a member: the clients whose permissions are being replaced. */
+  renewing: readonly string[]
+  /** On a client: the maps whose read rules apply to it. */
+  ruledMaps: readonly string[]
+  isSweepTimed: boolean
+}
+
+export type SelectionContext = StepContext & WithStrong & WithLive & WithSelections
+
+export function tell(
+  context: StepContext,
+  peer: string,
+  kind: SelectionMessage['kind'],
+  names: readonly string[],
+): void {
+  send<SelectionMessage>(context, peer, { to: selectionsPart, kind, names })
+}
+
+type Knower = Pick<NodeState, 'members' | 'outbox'>
+
+export const isVoter = ({ members }: Pick<Knower, 'members'>, name: string): boolean => votersOf(members).includes(name)
+
+/** Returns the read rules of a peer. Members hold all rows. */
+export function readersOf(node: Knower, peer: string): RowReaders | undefined {
+  return isVoter(node, peer) ? undefined : node.outbox.contacts.get(peer)?.event.readers
+}
