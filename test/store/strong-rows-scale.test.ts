@@ -1,0 +1,70 @@
+// What rules and filters cost in a large strong map and with many clients, in bytes and in rule calls.
+
+import { rulesOf } from 'meldkit/store'
+import { expect, test } from 'vitest'
+import { byDepth } from '../support/depth'
+import { inHall } from './quorum-maps'
+import { openServers, Shop, type User } from './strong-row-rules'
+
+function countedRules() {
+  const calls = { read: 0, write: 0 }
+  const rules = rulesOf<typeof Shop, User>(Shop, {
+    orders: { read: ({ user, row }) => ++calls.read > 0 && row.owner === user.id, write: () => ++calls.write > 0 },
+  })
+  return { calls, rules }
+}
+
+const size = byDepth(4000, 200_000, 200_000)
+
+test(
+  `100 of ${size} rows cost at most 30 KB and one scan`,
+  inHall(async world => {
+    const { calls, rules } = countedRules()
+    const { server, openClient } = await openServers(world, Shop, ['a'], rules)
+    const rowAt = (i: number) => ({ owner: i % (size / 100) === 0 ? 'ann' : 'bob', note: `a note about order ${i}` })
+    await world.ok(server.orders.change(edit => void Array.from({ length: size }, (_, i) => edit.set(`${i}`, rowAt(i)))))
+    const ann = await openClient('ann', { onDemand: ['orders'] })
+    const all = ann.orders.rows({})
+    const load = await world.trafficOf(async () => all.subscribe(() => {}))
+    expect([all.value.value.size, calls.read]).toEqual([100, size])
+    expect(Math.max(load('ann').received, load('ann').saved)).toBeLessThan(30_000)
+    calls.read = 0
+    const change = await world.trafficOf(() => world.ok(ann.orders.change(edit => edit.set('0', rowAt(size)))))
+    expect([all.value.value.get('0'), calls.write]).toEqual([rowAt(size), 1])
+    expect(calls.read).toBeLessThan(10)
+    expect(change('ann').received).toBeLessThan(1000)
+    console.log(load('ann').received, load('ann').saved, change('ann').received, calls)
+  }),
+  120_000,
+)
+
+const count = byDepth(20, 500, 500)
+
+test(
+  `among ${count} subscribers, a change sends bytes only to its reader`,
+  inHall(async world => {
+    const { calls, rules } = countedRules()
+    const { server, openClient } = await openServers(world, Shop, ['a'], rules)
+    const names = Array.from({ length: count }, (_, i) => `user${i}`)
+    await world.ok(server.orders.change(edit => void names.map(owner => edit.set(owner, { owner, note: '' }))))
+    const lives = []
+    for (const [at, name] of names.entries()) {
+      const { orders } = await openClient(name, { onDemand: ['orders'] })
+      lives.push(at % 2 === 0 ? orders : orders.rows({ where: { owner: name } }))
+      lives[at]!.subscribe(() => {})
+    }
+    await world.pass(1000)
+    for (const at of [0, 1]) {
+      const owner = names[at]!
+      calls.read = 0
+      const traffic = await world.trafficOf(() =>
+        world.ok(server.orders.change(edit => edit.set(owner, { owner, note: 'paid' }))),
+      )
+      expect([lives[at]!.value.kind, lives[at]!.value.value?.get(owner)?.note]).toEqual(['current', 'paid'])
+      expect(calls.read).toBeLessThanOrEqual(count)
+      // A quiet subscriber also exchanges heartbeats.
+      expect(names.filter(name => traffic(name).received > 8)).toEqual([owner])
+    }
+  }),
+  120_000,
+)
