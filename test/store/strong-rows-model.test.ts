@@ -33,7 +33,9 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   const users = new Map(['ann', 'bob', 'cy'].map(name => [name, name]))
   const clients = [...users.keys()]
   const schema = schemaOf(group)
-  const rules = rulesOf<Hall, User>(schema, { seats: { read: ({ user, row }) => [user.id, 'all'].includes(row.owner) } })
+  const rules = rulesOf<Hall, User>(schema, {
+    seats: { read: ({ user, row }) => [user.id, 'all'].includes(row.owner) },
+  })
   const authorize = (_: unknown, { name }: { name: string }) => members.includes(name) || grantOf(users.get(name)!)
   const { servers, openServer, openClient } = await openServers(world, schema, members, rules, { authorize })
   const stores = new Map<string, Store<Hall>>(members.map((name, at) => [name, servers[at]!]))
@@ -60,7 +62,8 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
         .get(name)!
         .seats.change(
           (edit, now) => {
-            if (operation !== undefined || (iterates && now.size < 0) || (owner === undefined && !now.has(seat))) return null
+            if (operation !== undefined || (iterates && now.size < 0) || (owner === undefined && !now.has(seat)))
+              return null
             if (owner === undefined) edit.delete(seat)
             else edit.set(seat, { owner, note: after })
             return now.get(seat)?.note ?? ''
@@ -143,7 +146,9 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   for (const [at, name] of clients.entries()) {
     const user = users.get(name)!
     const notesOf = (rows: Iterable<[string, Order]>) => [...rows].map(([, { note }]) => note).sort().join() // biome-ignore format: one line
-    const wanted = [...seats].filter(([key, { owner }]) => [user, 'all'].includes(owner) && (name !== 'bob' || key < 'B'))
+    const wanted = [...seats].filter(
+      ([key, { owner }]) => [user, 'all'].includes(owner) && (name !== 'bob' || key < 'B'),
+    )
     const { kind, value = [] } = shown[at]!
     if (kind !== 'current' || notesOf(value) !== notesOf(wanted)) found.add('a subscriber has exactly its rows')
     if (isForeign(name, traffic(name).text)) found.add('no frame has a hidden row')

@@ -22,7 +22,9 @@ test(
     const { calls, rules } = countedRules()
     const { server, openClient } = await openServers(world, Shop, ['a'], rules)
     const rowAt = (i: number) => ({ owner: i % (size / 100) === 0 ? 'ann' : 'bob', note: `a note about order ${i}` })
-    await world.ok(server.orders.change(edit => void Array.from({ length: size }, (_, i) => edit.set(`${i}`, rowAt(i)))))
+    await world.ok(
+      server.orders.change(edit => void Array.from({ length: size }, (_, i) => edit.set(`${i}`, rowAt(i)))),
+    )
     const ann = await openClient('ann', { onDemand: ['orders'] })
     const all = ann.orders.rows({})
     const load = await world.trafficOf(async () => all.subscribe(() => {}))
@@ -33,7 +35,6 @@ test(
     expect([all.value.value.get('0'), calls.write]).toEqual([rowAt(size), 1])
     expect(calls.read).toBeLessThan(10)
     expect(change('ann').received).toBeLessThan(1000)
-    console.log(load('ann').received, load('ann').saved, change('ann').received, calls)
   }),
   120_000,
 )

@@ -1,5 +1,5 @@
 /**
- * The handles that `rows` of a strong map returns. This is loaded on first use, together with the node's part for selections.
+ * The handles that `rows` of a strong map returns. This is loaded on first use, together with the node's code that serves rows.
  */
 
 import { failed } from '../../core/base/outcome'
@@ -13,11 +13,12 @@ import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
 import type { Saveable } from '../live/handle-saved'
 import { selectionName } from '../rows/selection'
 import { datumIn, selectionsPart } from './register-value'
+import { rowServer } from './row-server'
 import { idleMs } from './selection-client'
 import { type SelectRequest, selectionPart } from './selection-part'
 import { isVoter } from './selection-state'
 
-export { selectionPart }
+export { rowServer, selectionPart }
 
 /** The last known rows of a strong map that a filter selects. They are up to date only if `kind` is `current`. */
 export interface LiveRows<Shown> extends Rows<Shown> {

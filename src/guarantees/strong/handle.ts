@@ -191,9 +191,10 @@ export const runtime: Runtime<Strong<AnyCrdt>> = {
   },
   part(fields, { changeFilter, groups = {}, sync }, name) {
     if (name === selectionsPart) return rowsCode.get().selectionPart(fields)
+    const rowServer = () => rowsCode.get().rowServer
     const isReliable = sync?.isReliable === true
     return agreedPart(
-      { keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter, isReliable },
+      { keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter, isReliable, rowServer },
       groups,
     )
   },

@@ -34,7 +34,7 @@ import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './r
 import { memoryOf, selectionsPart } from './register-value'
 import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
-import { leaveRows, lookAtRows, receiveRowsAsk, type WithRowGuard } from './row-server'
+import type { WithRowGuard } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
 import type { Ended, StrongAcceptor, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
@@ -77,7 +77,7 @@ export function agreedPart(
       if (receivesForCall(context, settings, from, came)) return
       if (came.kind === 'refusal') leaveRows(context, settings, from, came.name.attempt)
       if (came.kind === 'rows ask') {
-        receiveRowsAsk(context, settings, from, came)
+        settings.rowServer().receiveRowsAsk(context, settings, from, came)
         return
       }
       const message = from === context.self ? came : completeMessage(context, settings, from, came)
@@ -93,7 +93,7 @@ export function agreedPart(
     timer(context, timer) {
       if (timer[1] === 'run') strongTimer(context, timer)
       else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
-      else if (timer[1] === 'rows') lookAtRows(context, settings, timer[2])
+      else if (timer[1] === 'rows') settings.rowServer().lookAtRows(context, settings, timer[2])
       else if (timer[1] === 'call') callTimer(context, settings, timer[2])
       else if (timer[1] === 'relays') lookAtRelays(context)
       else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
@@ -144,6 +144,10 @@ export function agreedPart(
       return bytes
     },
   }
+}
+
+function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
+  if (context.strong.rows.queues.size > 0) settings.rowServer().leaveRows(context, settings, peer, attempt)
 }
 
 function followUp(context: StrongContext, settings: StrongSettings): boolean {

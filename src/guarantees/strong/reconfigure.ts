@@ -16,7 +16,6 @@ import { takeEarly } from './clients'
 import { carriedBefore, isRenewed, membersFromJson } from './members-register'
 import type { StrongMessage } from './messages'
 import { enqueue, replyTo } from './proposer'
-import { batchEnded } from './row-server'
 import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './state'
 import { strongWith } from './state'
 
@@ -38,7 +37,7 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
   }
   followOwn(context, { run, outcome })
   if (work.kind === 'batch') {
-    batchEnded(context, settings, ended)
+    settings.rowServer().batchEnded(context, settings, ended)
     return
   }
   if (work.kind === 'read' || work.kind === 'update') {

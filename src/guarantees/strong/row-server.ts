@@ -20,7 +20,7 @@ import { enqueue } from './proposer'
 import { fieldOfEntry, mapOf, type RegisterValue } from './register-value'
 import { applyBatch, dataFor, rowsOfWriters, type Served, verdictOn } from './row-batch'
 import type { RowQueue, RowRequest, Turn } from './row-state'
-import { type BatchWork, type Ended, type StrongContext, type StrongSettings, setRows } from './state'
+import { type BatchWork, type Ended, type RowServer, type StrongContext, type StrongSettings, setRows } from './state'
 
 /** Set once a client has a read rule or a filter (`selection-part.ts`). */
 export interface WithRowGuard {
@@ -62,7 +62,7 @@ function deniesHidden(context: StrongContext, { from, uses, name }: RowRequest):
   return use !== undefined
 }
 
-export function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void {
+function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void {
   const { key, name, uses } = ask
   const { waiting, batch } = queueOf(context, key)
   const isServed = settings.keys.includes(key) && votersOf(context.members).includes(context.self)
@@ -145,11 +145,7 @@ function answer(
 }
 
 /** Answers the requests of a round from the state that was agreed on. */
-export function batchEnded(
-  context: StrongContext & WithRowGuard,
-  settings: StrongSettings,
-  { run, outcome }: Ended,
-): void {
+function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSettings, { run, outcome }: Ended): void {
   const { key, work } = run
   const { batch, waiting } = queueOf(context, key)
   const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
@@ -202,7 +198,7 @@ function lookLater(context: StrongContext, key: string): void {
 }
 
 /** Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a majority. */
-export function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
+function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
   setQueue(context, key, { isTimed: false })
   // Its clients ask another member.
   if (context.isRemoved) return
@@ -222,7 +218,7 @@ export function lookAtRows(context: StrongContext, settings: StrongSettings, key
 }
 
 /** Forgets the waiting requests and turns of a client that has left. With `attempt`, it has only given up that operation. */
-export function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
+function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
   for (const [key, { waiting, turns }] of context.strong.rows.queues) {
     const stays = ({ from, name }: RowRequest): boolean => from !== peer || (attempt ?? name.attempt) !== name.attempt
     const endsTurn = (turn: Turn): boolean => turn.from === peer && (attempt ?? turn.attempt) === turn.attempt
@@ -231,3 +227,5 @@ export function leaveRows(context: StrongContext, settings: StrongSettings, peer
     startBatch(context, settings, key)
   }
 }
+
+export const rowServer: RowServer = { receiveRowsAsk, batchEnded, lookAtRows, leaveRows }

@@ -13,7 +13,7 @@ import type { Ballot } from '../../quorum/ballot'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/cas-operation'
 import type { CasState } from '../../quorum/cas-state'
 import type { TypedField } from '../membership/field-types'
-import type { StrongRequest } from './messages'
+import type { RowsAsk, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
 
@@ -26,6 +26,16 @@ export interface StrongSettings {
   readonly isReliable?: boolean
   /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
   readonly changeFilter: ChangeFilter | undefined
+  /** Throws while that code is not loaded. Only a member with clients needs it. */
+  readonly rowServer: () => RowServer
+}
+
+/** The code of `row-server.ts`. */
+export interface RowServer {
+  receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void
+  batchEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void
+  lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void
+  leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void
 }
 
 /** What an acceptor of strong data must never forget. */

@@ -18,6 +18,7 @@ import { recoveryPart } from '../../../src/guarantees/recovery/part'
 import { strongCodec } from '../../../src/guarantees/strong/message-codec'
 import type { StrongMessage, StrongRequest } from '../../../src/guarantees/strong/messages'
 import { agreedPart } from '../../../src/guarantees/strong/part'
+import { rowServer } from '../../../src/guarantees/strong/row-server'
 import type { WithStrong } from '../../../src/guarantees/strong/state'
 import type { WeakMessage, WeakRequest } from '../../../src/guarantees/weak/codec'
 import { weakCodec } from '../../../src/guarantees/weak/codec'
@@ -123,7 +124,10 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       parts: [
         membershipPart(options.sync?.isReliable === true, changeFilter, () => epochs),
         weakPart(weak, changeFilter),
-        agreedPart({ keys: strong, fields: options.fields ?? [], operationsMax, changeFilter }, groups),
+        agreedPart(
+          { keys: strong, fields: options.fields ?? [], operationsMax, changeFilter, rowServer: () => rowServer },
+          groups,
+        ),
         quorumPart(quorum, whole, operationsMax),
         agePart(bounds),
         ...(options.recovers ? [recoveryPart(whole, [...strong, ...Object.keys(quorum)])] : []),
