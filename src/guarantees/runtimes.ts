@@ -18,11 +18,9 @@ export interface RuntimeEntry {
 }
 
 /** Also needed by `store.update` and `store.members`. */
-export const strongCode = /* @__PURE__ */ lazy('strong data', async () => {
-  const code = await import('./strong/handle')
-  await code.preload()
-  return code
-})
+export const strongCode = /* @__PURE__ */ lazy('strong data', () =>
+  import('./strong/handle').then(code => code.ready()),
+)
 
 /** One line for each guarantee. */
 export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {

@@ -359,3 +359,25 @@ test(
     await wait(store.close())
   }),
 )
+
+test('rows of a strong map are pending until their code has loaded, and a wrong filter is reported', async () => {
+  unloaded()
+  const { rowsCode } = await import('../../src/guarantees/strong/handle')
+  const real = { ...rowsCode }
+  onTestFinished(() => void Object.assign(rowsCode, real))
+  Object.assign(
+    rowsCode,
+    lazy('rows', () => real.load().then(real.get)),
+  )
+  const errors: unknown[] = []
+  const { seats } = await opened({ seats: strong(lwwMap<string>()) }, { onError: error => errors.push(error) })
+  await seats.change(edit => void ['A1', 'B1'].map(id => edit.set(id, 'ann')))
+  const [block, kinds] = [seats.rows({ prefix: 'A' }), [] as string[]]
+  block.subscribe(() => kinds.push('unsubscribed'))()
+  block.subscribe(({ kind }) => kinds.push(kind))
+  seats.rows({ prefix: 1 } as never).subscribe(() => {})
+  expect([rowsCode.isLoaded(), block.value]).toEqual([false, { value: new Map(), isComplete: false, kind: 'pending' }])
+  await until(() => block.value.kind === 'current')
+  expect([[...block.value.value.keys()], kinds]).toEqual([['A1'], ['pending', 'current']])
+  expect(errors).toMatchObject([{ message: expect.stringContaining('prefix must be a string') }])
+})

@@ -1,4 +1,5 @@
-// Random sales of private seats, with cut links, crashes, lost writes and new users. No frame or disk may hold another user's row.
+// Random sales of private seats, with cut links, crashes, lost writes and new users. No frame or disk may hold another
+// user's row.
 
 import { lwwMap, type OperationId, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
@@ -53,7 +54,10 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   const isForeign = (name: string, text: string) =>
     notesIn(text).some(({ owner }) => owner !== name && !(name === 'cy' && owner === 'dee'))
 
-  /** Gives a seat to an owner, or frees it. An unknown outcome is resumed without a change, which ends its earlier copies. */
+  /**
+   * Gives a seat to an owner, or frees it. An unknown outcome is resumed without a change, which ends its earlier
+   * copies.
+   */
   async function give(name: string, seat: string, owner: string | undefined, iterates = false): Promise<void> {
     const after = owner === undefined ? '' : `<${owner} ${seat} ${++count}>`
     let operation: OperationId | undefined
@@ -145,7 +149,7 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   }
   for (const [at, name] of clients.entries()) {
     const user = users.get(name)!
-    const notesOf = (rows: Iterable<[string, Order]>) => [...rows].map(([, { note }]) => note).sort().join() // biome-ignore format: one line
+    const notesOf = (rows: Iterable<[string, Order]>) => `${Array.from(rows, ([, { note }]) => note).sort()}`
     const wanted = [...seats].filter(
       ([key, { owner }]) => [user, 'all'].includes(owner) && (name !== 'bob' || key < 'B'),
     )

@@ -27,7 +27,10 @@ export interface Selection {
   readonly id: number
 }
 
-/** A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its cell keeps content. */
+/**
+ * A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its cell keeps
+ * content.
+ */
 export interface StoredRow {
   readonly key: string
   readonly cell: unknown
@@ -83,7 +86,10 @@ export function withChanges(
   return rows === selection.rows ? selection : { ...selection, rows }
 }
 
-/** Returns what a client with the version `held` lacks, and the selection after that is sent. No replaced value is in it. */
+/**
+ * Returns what a client with the version `held` lacks, and the selection after that is sent. No replaced value is in
+ * it.
+ */
 export function entryFor(
   type: AnyCrdt,
   selection: Selection,

@@ -1,7 +1,9 @@
 /**
- * The handles that `rows` of a strong map returns. This is loaded on first use, together with the node's code that serves rows.
+ * The handles that `rows` of a strong map returns. This is loaded on first use, together with the node's code that
+ * serves rows.
  */
 
+import { memoByIdentity } from '../../core/base/memo'
 import { failed } from '../../core/base/outcome'
 import type { Filter, RowFilter } from '../../node/rows/filter'
 import type { StoreContext } from '../../store/context'
@@ -28,10 +30,11 @@ export interface LiveRows<Shown> extends Rows<Shown> {
   readonly reason?: string
 }
 
-/** What the handle of a strong map has besides. */
+/** The further method of the handle of a strong map. */
 export interface StrongRows<T extends AnyCrdt> {
   /**
-   * Returns the rows that a filter selects, as a live value. In a field that loads on demand, a subscriber receives only them.
+   * Returns the rows that a filter selects, as a live value. In a field that loads on demand, a subscriber receives
+   * only them.
    *
    * @example
    * ```ts
@@ -39,7 +42,8 @@ export interface StrongRows<T extends AnyCrdt> {
    * import { open } from 'meldkit/store'
    *
    * const store = await open({ seats: strong(lwwMap<string>()) })
-   * const unsubscribe = store.seats.rows({ prefix: 'A-' }).subscribe(({ value, kind }) => console.log(value.size, kind))
+   * const block = store.seats.rows({ prefix: 'A-' })
+   * const unsubscribe = block.subscribe(({ value, kind }) => console.log(value.size, kind))
    * unsubscribe()
    * ```
    *
@@ -98,50 +102,53 @@ export function strongRows<F extends Field>(
   })
 }
 
-/** Returns the live value of a selection. It stays current for a while after its last subscriber, and is then dropped. */
+/** A selection that is being kept up to date. */
+interface Held {
+  readonly live: LiveHandle<unknown>
+  readonly stop: () => void
+  count: number
+  cancelDrop?: () => void
+}
+
+/** By name, because a filter can have a second handle after `sharedRows` has forgotten the first. */
+const heldIn = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, Held>())
+
+const notServed = 'The server sends only whole maps to this store. Update Meldkit on all members, or remove onDemand.'
+
+/** Returns the live value of a selection. It stays current for a while after its last subscriber. */
 function onDemand<F extends Field>(context: StoreContext, source: RowSource<F>, filter: Filter): LiveHandle<unknown> {
   const name = selectionName(filter)
-  const { read, show } = source.saveable({ ...source.field, name })
-  const made = (): LiveHandle<unknown> =>
-    withLive(
-      context,
-      { ...source.field, name, key: `\u0001${filter.id}` },
-      {},
-      {
-        show,
-        async read(options) {
-          const outcome = await read(options)
-          return outcome.kind !== 'ok' || datumIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
-        },
-      },
-    )
-  const addPart = (): void => {
-    if (!context.isClosed)
-      context.currentNode().shell.request({ to: selectionsPart, kind: 'select' } satisfies SelectRequest)
+  const { read: readEntries, show } = source.saveable({ ...source.field, name })
+  const read: typeof readEntries = async options => {
+    const outcome = await readEntries(options)
+    return outcome.kind !== 'ok' || datumIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
   }
+  const made = () => withLive(context, { ...source.field, name, key: `\u0001${filter.id}` }, {}, { read, show })
+  const request: SelectRequest = { to: selectionsPart, kind: 'select' }
+  const addPart = (): unknown => context.isClosed || context.currentNode().shell.request(request)
+  const all = heldIn(context)
   let live = made()
-  let count = 0
-  let stop: (() => void) | undefined
-  let cancel = (): void => {}
-  function drop(): void {
-    addPart()
-    stop?.()
-    ;[stop, live] = [undefined, made()]
-  }
   return {
     get value() {
-      return live.value
+      return (all.get(name)?.live ?? live).value
     },
     subscribe() {
-      cancel()
       addPart()
-      stop ??= live.subscribe(() => {})
-      count++
+      const held: Held = all.get(name) ?? { live, stop: live.subscribe(() => {}), count: 0 }
+      // The next subscriber after the drop starts without these rows.
+      if (held.live === live) live = made()
+      all.set(name, held)
+      held.cancelDrop?.()
+      held.count++
+      function drop(): void {
+        // The store may have started another node since.
+        addPart()
+        held.stop()
+        all.delete(name)
+      }
       return () => {
-        if (--count === 0 && !context.isClosed) cancel = context.clock.after(idleMs, drop, false)
+        if (--held.count === 0 && !context.isClosed) held.cancelDrop = context.clock.after(idleMs, drop, false)
       }
     },
   }
 }
-
-const notServed = 'The server sends only whole maps to this store. Update Meldkit on all members, or remove onDemand.'

@@ -164,13 +164,17 @@ export interface StrongRegisterHandle<V> extends LiveHandle<V> {
 
 type StrongField = Field<Strong<AnyCrdt>>
 
-const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
+/** The code of `rows`, and of a member that serves maps and sets. */
+export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
 
-/** Loads the code for rows where that costs no download, so that no peer waits for it. */
-export const preload = (): unknown => isDownloaded() || rowsCode.load()
+/** Returns what a store uses of this module. Where that costs no download, the code for rows loads too. */
+export async function ready(): Promise<{ readonly runtime: typeof runtime; readonly updateGroup: typeof updateGroup }> {
+  if (!isDownloaded()) await rowsCode.load()
+  return { runtime, updateGroup }
+}
 
 /** What `open` loads for such fields. */
-export const runtime: Runtime<Strong<AnyCrdt>> = {
+const runtime: Runtime<Strong<AnyCrdt>> = {
   check(fields, plan) {
     for (const { name, key, type, datum } of fields) {
       invariant(!containsType(type, 'presence'), 'argument', () => {
@@ -298,7 +302,7 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
 }
 
 /** Updates several registers of one group, or of several where the engine has transactions. */
-export async function updateGroup(
+async function updateGroup(
   context: StoreContext,
   names: readonly string[],
   f: (values: { readonly [name: string]: unknown }) => { readonly [name: string]: unknown },

@@ -62,7 +62,10 @@ export function sweepLater(context: SelectionContext): void {
   setTimer(context, [selectionsPart], idleMs)
 }
 
-/** A log keeps the rows that its patches delete. So a saved value under a read rule is written again when a row has left it. */
+/**
+ * A log keeps the rows that its patches delete. So a saved value under a read rule is written again when a row has left
+ * it.
+ */
 export function eraseLeftRows(
   context: SelectionContext,
   fields: StrongSettings['fields'],

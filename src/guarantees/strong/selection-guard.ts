@@ -75,17 +75,18 @@ export function guardedVerdicts({ members, outbox, selected, life }: Known): typ
       if (typeof found === 'string') problem = found
       return { ...use, digest: typeof found === 'string' ? wrongDigest : found }
     })
+    const names = uses.map(use => use.name)
     const verdict = verdictOn(served, { ...request, uses: checked }, state, writers)
     if (verdict.is === 'outdated' && problem !== undefined)
-      return { is: 'denied', reason: rejectedBy(served.context.self, uses.map(use => use.name), problem) } // biome-ignore format: one line
+      return { is: 'denied', reason: rejectedBy(served.context.self, names, problem) }
     const hasRule = isGone || served.settings.fields.some(({ key, name }) => key === served.key && readers?.has(name))
     return hasRule ? withOwnResult(request, verdict) : verdict
   }
 }
 
 /**
- * Returns the hash that a use has on all rows, if the client has assumed the right readable ones. Returns a reason instead if its write
- * must be denied.
+ * Returns the hash that a use has on all rows, if the client has assumed the right readable ones. Returns a reason
+ * instead if its write must be denied.
  */
 function trueDigest(
   known: Known,
@@ -137,7 +138,10 @@ function keysIn({ context }: Served, field: TypedField, { patches }: LogTail): r
 /** The requests that were applied here. */
 const applied = /* @__PURE__ */ new WeakSet<RowRequest>()
 
-/** Any client can name an operation, and its result may quote hidden rows. So only the store that began it receives that. */
+/**
+ * Any client can name an operation, and its result may quote hidden rows. So only the store that began it receives
+ * that.
+ */
 function withOwnResult(request: RowRequest, verdict: Verdict): Verdict {
   if (verdict.is === 'applies') applied.add(request)
   if (verdict.is !== 'done') return verdict

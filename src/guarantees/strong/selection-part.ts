@@ -130,7 +130,8 @@ function connected(context: SelectionContext, fields: Fields, peer: string): voi
   const ruled = fields.filter(({ name }) => readers?.has(name))
   const isRenewed = context.renewing.includes(peer)
   if (isRenewed) context.renewing = context.renewing.filter(name => name !== peer)
-  if (ruled.length > 0) tell(context, peer, isRenewed ? 'renewed' : 'ruled', ruled.map(({ name }) => name)) // biome-ignore format: one line
+  const names = ruled.map(({ name }) => name)
+  if (names.length > 0) tell(context, peer, isRenewed ? 'renewed' : 'ruled', names)
   for (const { key } of ruled) if (context.live.get(key)?.peers.includes(peer)) watchRuled(context, key, peer, true)
   for (const key of context.selected.keys()) notifyOfAll(context, key, peer)
   if (isVoter(context, peer)) sweepLater(context)

@@ -113,30 +113,39 @@ export function changedRows({ type }: TypedField, before: Rows, after: Rows): re
   return changes
 }
 
+/**
+ * Returns the function that applies the changes of a map to a selection. That returns undefined if the map cannot be
+ * decoded.
+ */
+function mover(
+  context: SelectionContext,
+  field: TypedField,
+  before: RegisterValue,
+  after: RegisterValue,
+): (selection: Selection) => Selection | undefined {
+  const versions = versionsKnownTo(context)
+  const rowsIn = (data: RegisterValue): Rows => decoded(field, data, versions)
+  let changes: readonly StoredRow[] | false | undefined
+  return selection => {
+    changes ??= isReadable(field, after, versions) && changedRows(field, rowsIn(before), rowsIn(after))
+    return changes ? withChanges(field.type, selection, changes, context.life) : undefined
+  }
+}
+
 /** Moves all selections of a register to another version. That costs one rule call per changed row and selection. */
 function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
   const register = context.selected.get(key) as SelectedRegister
   const changed = changedData(register.data, data)
-  const versions = versionsKnownTo(context)
-  const known = new Map<string, readonly StoredRow[] | undefined>()
-  /** Returns undefined if the map cannot be decoded. */
-  const moved = (selection: Selection): Selection | undefined => {
-    const field = mapNamed(fields, selection.field) as TypedField
-    if (!known.has(field.name)) {
-      const rowsIn = (version: RegisterValue): Rows => decoded(field, version, versions)
-      const isKnown = isReadable(field, data, versions)
-      known.set(field.name, isKnown ? changedRows(field, rowsIn(register.data), rowsIn(data)) : undefined)
-    }
-    const changes = known.get(field.name)
-    return changes && withChanges(field.type, selection, changes, context.life)
-  }
+  const maps = changed.flatMap(name => mapNamed(fields, name) ?? [])
+  const movers = new Map(maps.map(field => [field.name, mover(context, field, register.data, data)]))
   let { clients } = register
   for (const [peer, client] of changed.length > 0 ? register.clients : []) {
-    const readers = readersOf(context, peer)
-    const names = changed.filter(name => !readers?.has(name))
+    const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
+    const names = client.isWatching ? changed.filter(isUnruled) : []
     let selections: Map<string, Selection> | undefined
     for (const [name, selection] of client.selections) {
-      const next = changed.includes(selection.field) ? moved(selection) : selection
+      const move = movers.get(selection.field)
+      const next = move ? move(selection) : selection
       if (next === selection) continue
       selections ??= new Map(client.selections)
       if (next === undefined) selections.delete(name)
@@ -144,7 +153,7 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
       names.push(name)
     }
     if (selections !== undefined) clients = clients.with(peer, { ...client, selections })
-    notify(context, key, peer, client, names)
+    if (names.length > 0) notify(context, key, peer, client, names)
   }
   setRegister(context, key, { data, clients })
 }
@@ -187,7 +196,9 @@ export function startSelecting(context: SelectionContext, key: string, peer: str
   if (isNew) setRegister(context, key, { data })
 }
 
-/** Another member has stored a change. Only a member that serves reads joins a round, so that members do not compete. */
+/**
+ * Another member has stored a change. Only a member that serves reads joins a round, so that members do not compete.
+ */
 export function readAgain(context: SelectionContext, key: string): void {
   const { self, selected } = context
   const clients = [...(selected.get(key)?.clients.values() ?? [])]

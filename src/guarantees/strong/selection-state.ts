@@ -18,8 +18,9 @@ import type { WithStrong } from './state'
 export const selectionKinds = ['watch', 'unwatch', 'changed', 'ruled', 'renewed'] as const
 
 /**
- * `watch` and `unwatch` have ids of filters, and `changed` has names of selections. A member sends `ruled` with the maps whose read
- * rules apply to the receiver. It sends `renewed` instead if only the permissions are new, and not the connection.
+ * `watch` and `unwatch` have ids of filters, and `changed` has names of selections. A member sends `ruled` with the
+ * maps whose read rules apply to the receiver. It sends `renewed` instead if only the permissions are new, and not the
+ * connection.
  */
 export interface SelectionMessage {
   readonly to: typeof selectionsPart
