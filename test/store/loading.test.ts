@@ -4,6 +4,7 @@ import {
   addWinsSet,
   bounded,
   causal,
+  count,
   eventual,
   list,
   lwwMap,
@@ -376,7 +377,8 @@ test('rows of a strong map are pending until their code has loaded, and a wrong 
   block.subscribe(() => kinds.push('unsubscribed'))()
   block.subscribe(({ kind }) => kinds.push(kind))
   seats.rows({ prefix: 1 } as never).subscribe(() => {})
-  expect([rowsCode.isLoaded(), block.value]).toEqual([false, { value: new Map(), isComplete: false, kind: 'pending' }])
+  expect([rowsCode.isLoaded(), block.value]).toMatchObject([false, { isComplete: false, kind: 'pending' }])
+  expect(count(() => true)(block.value.value)).toBe(0)
   await until(() => block.value.kind === 'current')
   expect([[...block.value.value.keys()], kinds]).toEqual([['A1'], ['pending', 'current']])
   expect(errors).toMatchObject([{ message: expect.stringContaining('prefix must be a string') }])

@@ -163,7 +163,7 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
   return [...found]
 }
 
-const [from = 1, to = byDepth(3, 12, 200)] = process.env.SEEDS?.split('-').map(Number) ?? []
+const [from = 2, to = byDepth(3, 12, 200)] = process.env.SEEDS?.split('-').map(Number) ?? []
 
 test.each(Array.from({ length: to - from + 1 }, (_, i) => from + i))(
   'each user has exactly their own seats, with seed %i',

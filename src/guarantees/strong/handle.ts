@@ -221,10 +221,11 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
   },
 }
 
-const loading = { value: /* @__PURE__ */ new Map(), isComplete: false, kind: 'pending' } as const
-
 /** Until the code for rows has loaded, they are pending. */
 function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: unknown): RowsHandle<unknown> {
+  const { type } = source.field
+  // Views accept no plain `Map`.
+  const loading = { value: type.view(type.bottom), isComplete: false, kind: 'pending' }
   const real = () => rowsCode.isLoaded() && rowsCode.get().strongRows(context, source, filter)
   const read = () => (real() || { value: loading }).value
   const late: RowsHandle<unknown> = {
