@@ -4,7 +4,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
-import { votingWith } from '../../node/effects'
+import { partFor, votingWith } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
@@ -31,10 +31,10 @@ import {
   strongTimer,
 } from './proposer'
 import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
-import { memoryOf } from './register-value'
+import { memoryOf, selectionsPart } from './register-value'
 import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
-import { leaveRows, lookAtRows, receiveRowsAsk } from './row-server'
+import type { WithRowGuard } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
 import type { Ended, StrongAcceptor, StrongContext, StrongSettings, WithStrong } from './state'
 import { strongWith } from './state'
@@ -54,7 +54,7 @@ type StrongTimer =
 export function agreedPart(
   settings: StrongSettings,
   groups: Groups,
-): Part<WithStrong, StrongMessage, StrongRequest, StrongTimer> {
+): Part<WithStrong & WithRowGuard, StrongMessage, StrongRequest, StrongTimer> {
   const wrong = settings.keys.find(key => key === membersKey || !isValidKey(key))
   invariant(
     wrong === undefined,
@@ -77,7 +77,7 @@ export function agreedPart(
       if (receivesForCall(context, settings, from, came)) return
       if (came.kind === 'refusal') leaveRows(context, settings, from, came.name.attempt)
       if (came.kind === 'rows ask') {
-        receiveRowsAsk(context, settings, from, came)
+        settings.rowServer().receiveRowsAsk(context, settings, from, came)
         return
       }
       const message = from === context.self ? came : completeMessage(context, settings, from, came)
@@ -93,7 +93,7 @@ export function agreedPart(
     timer(context, timer) {
       if (timer[1] === 'run') strongTimer(context, timer)
       else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
-      else if (timer[1] === 'rows') lookAtRows(context, settings, timer[2])
+      else if (timer[1] === 'rows') settings.rowServer().lookAtRows(context, settings, timer[2])
       else if (timer[1] === 'call') callTimer(context, settings, timer[2])
       else if (timer[1] === 'relays') lookAtRelays(context)
       else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
@@ -105,11 +105,14 @@ export function agreedPart(
       findMembers(context, event.peer)
       if (event.denied?.length) dropCopies(context)
       if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
+      if (!context.rowGuard && settings.fields.some(({ name }) => event.readers?.has(name)))
+        partFor(context, selectionsPart)?.connected?.(context, event)
     },
-    disconnected(context, peer) {
+    disconnected(context, peer, isRenewed) {
       recordDisconnected(context, peer)
       findMembers(context, peer)
-      leaveRows(context, settings, peer)
+      // A client does not repeat its requests when only its permissions are new.
+      if (!isRenewed) leaveRows(context, settings, peer)
       leaveQueues(context, peer)
       proxyLost(context, peer)
     },
@@ -141,6 +144,10 @@ export function agreedPart(
       return bytes
     },
   }
+}
+
+function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
+  if (context.strong.rows.queues.size > 0) settings.rowServer().leaveRows(context, settings, peer, attempt)
 }
 
 function followUp(context: StrongContext, settings: StrongSettings): boolean {
