@@ -5,10 +5,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventual, lwwMap } from 'meldkit'
+import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { open, type RowFilter, rulesOf } from 'meldkit/store'
+import { open, type RowFilter, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
 
@@ -19,7 +19,8 @@ type Order = {
 }
 
 const scale = Number(process.env.MELDKIT_BENCH_SCALE ?? 1)
-const schema = { orders: eventual(lwwMap<Order>()) }
+const guarantee = process.env.MELDKIT_BENCH_GUARANTEE
+const schema = { orders: guarantee === 'strong' ? strong(lwwMap<Order>()) : eventual(lwwMap<Order>()) }
 const rules = rulesOf<typeof schema, string>(schema, {
   orders: {
     read: ({ user, row }) => user === 'admin' || row.owner === user,
@@ -31,13 +32,23 @@ const ownerOf = (row: number): string => `user${Math.floor(row / 100)}`
 const keyOf = (row: number): string => `${ownerOf(row)}/${row % 100}`
 const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1000
 
+/** Resolves once the server has saved a change. */
+async function write(
+  { orders }: Pick<Store<typeof schema>, 'orders'>,
+  recipe: (orders: LwwMapEdit<Order>) => void,
+): Promise<void> {
+  const result = orders.change(recipe)
+  const outcome = await ('reached' in result ? result.reached('majority') : result)
+  if (outcome.kind !== 'ok') throw new Error(outcome.reason)
+}
+
 async function serve(rows: number): Promise<void> {
   const server = await rooms(schema, {
     port: 0,
     host: '127.0.0.1',
     rules,
     storage: () => memoryStorage(),
-    authorize: ({ credentials }) => ({ user: credentials, write: true }),
+    authorize: ({ credentials }) => ({ user: credentials, write: true, strong: true }),
     ...(scale > 1 && {
       limits: { fieldBytesMax: 2 ** 32, storeBytesMax: 2 ** 32 },
       connections: { connectionsMax: 10_000 },
@@ -45,11 +56,10 @@ async function serve(rows: number): Promise<void> {
   })
   const room = await server.open('shop')
   for (let from = 0; from < rows; from += 2000) {
-    const receipt = room.orders.change(orders => {
+    await write(room, orders => {
       for (let i = from; i < from + 2000; i++)
         orders.set(keyOf(i), { owner: ownerOf(i), item: `Ticket ${i}`, cents: i })
     })
-    await receipt.reached('saved')
   }
   process.on('message', () => process.send?.(cpuMs()))
   process.once('disconnect', () => process.exit())
@@ -81,12 +91,19 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed
 }
 
+/** Subscribes for good, and resolves when the rows are complete. */
+const completed = (rows: RowsHandle<{ readonly isComplete: boolean }>): Promise<void> =>
+  new Promise(resolve => {
+    rows.subscribe(({ isComplete }) => isComplete && resolve())
+    if (rows.value.isComplete) resolve()
+  })
+
 /** A new process opens a store and waits for its rows. */
 async function load(port: number, filter: string): Promise<void> {
   const [heap, cpu, start] = [heapBytes(), cpuMs(), performance.now()]
   const { store, meter } = await connect(port, 'admin', ['orders'])
   const rows = store.orders.rows(filters[filter] as RowFilter<Order>)
-  await new Promise(resolve => rows.subscribe(({ isComplete }) => isComplete && resolve(undefined)))
+  await completed(rows)
   const [ms, used] = [performance.now() - start, cpuMs() - cpu]
   if (rows.value.value.size !== 100) throw new Error('The client lacks rows.')
   process.send?.({ 'received, B': meter.bytes, ms, 'client CPU, ms': used, 'heap, KB': (heapBytes() - heap) / 1000 })
@@ -140,16 +157,14 @@ function changes(count: number): Promise<void> {
   return withServer(100 * count, async (port, cpu) => {
     const clients: Awaited<ReturnType<typeof connect>>[] = []
     for (let i = 0; i < count; i++) clients.push(await connect(port, `user${i}`, []))
-    for (const { store } of clients) await store.synced({ deadline: '5m' })
+    for (const { store } of clients) await completed(store.orders.rows({}))
     const total = (): number => clients.reduce((sum, { meter }) => sum + meter.bytes, 0)
     for (const round of ['first', 'second', 'third']) {
       await sleep(2000)
       const [before, bytes, reached] = [await cpu(), total(), [] as number[]]
       for (const [i, { store, meter }] of clients.entries()) {
         const [all, own] = [total(), meter.bytes]
-        await store.orders
-          .change(orders => orders.set(`user${i}/0`, { owner: `user${i}`, item: round, cents: 1 }))
-          .reached('majority')
+        await write(store, orders => orders.set(`user${i}/0`, { owner: `user${i}`, item: round, cents: 1 }))
         reached.push(total() - all - (meter.bytes - own))
       }
       const [ms, each] = [((await cpu()) - before) / count, (total() - bytes) / count]
@@ -163,6 +178,12 @@ function changes(count: number): Promise<void> {
 
 if (role === 'serve') await serve(Number(args[0]))
 else if (role === 'load') await load(Number(args[0]), args[1] as string)
+else if (guarantee === undefined)
+  for (const each of ['eventual', 'strong']) {
+    console.log(`\n${each}`)
+    const [status] = await once(fork(file, { env: { ...process.env, MELDKIT_BENCH_GUARANTEE: each } }), 'exit')
+    if (status !== 0) process.exitCode = 1
+  }
 else {
   await loads()
   await changes(500 * scale)

@@ -2,7 +2,7 @@
 
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { isDeep } from '../support/depth'
 import { inHall } from './quorum-maps'
 import { openServers, Shop, type User } from './strong-row-rules'
 
@@ -14,7 +14,7 @@ function countedRules() {
   return { calls, rules }
 }
 
-const size = byDepth(4000, 200_000, 200_000)
+const size = isDeep ? 200_000 : 4000
 
 test(
   `100 of ${size} rows cost at most 30 KB and one scan`,
@@ -39,7 +39,7 @@ test(
   120_000,
 )
 
-const count = byDepth(20, 500, 500)
+const count = isDeep ? 500 : 20
 
 test(
   `among ${count} subscribers, a change sends bytes only to its reader`,
