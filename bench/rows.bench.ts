@@ -165,6 +165,8 @@ function changes(count: number): Promise<void> {
       for (const [i, { store, meter }] of clients.entries()) {
         const [all, own] = [total(), meter.bytes]
         await write(store, orders => orders.set(`user${i}/0`, { owner: `user${i}`, item: round, cents: 1 }))
+        // A strong subscriber reads its rows again.
+        while (store.orders.rows({}).value.value.get(`user${i}/0`)?.item !== round) await sleep(1)
         reached.push(total() - all - (meter.bytes - own))
       }
       const [ms, each] = [((await cpu()) - before) / count, (total() - bytes) / count]

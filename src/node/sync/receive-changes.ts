@@ -20,7 +20,8 @@ export function receiveChanges(step: Step, name: string, message: MessageOf<'cha
   else {
     if (applyBytes(step, peer, session, message.bytes, message.brief)) peer.inbox = advanced(peer.inbox, message.upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
-    scheduleAck(step, peer, message.isPatient ? message.bytes.length : undefined)
+    // The dots of single rows come as an empty interval, for which no sender waits.
+    if (message.upTo > 0) scheduleAck(step, peer, message.isPatient ? message.bytes.length : undefined)
   }
   // A session that has not said hello is asked to.
   if (peer.out?.life !== session) sendHandshake(step, name)
