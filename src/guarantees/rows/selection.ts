@@ -43,9 +43,10 @@ export function selectionName({ field, id }: Filter): string {
   return `${field}\u0001rows ${idAfter(0, bytes)}`
 }
 
-export function storedRow(type: AnyCrdt, { state }: Rows, key: Scalar): StoredRow {
-  const row = (type.view(state) as ReadonlyMap<Scalar, unknown>).get(key)
-  return { key: key as string, cell: champGet(state, key), row }
+/** Returns the function that looks up the rows of one version of a map. */
+export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => StoredRow {
+  const view = type.view(state) as ReadonlyMap<Scalar, unknown>
+  return key => ({ key: key as string, cell: champGet(state, key), row: view.get(key) })
 }
 
 type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
@@ -56,10 +57,10 @@ const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =
 /** Makes a selection. It scans the map, unless the filter has keys. */
 export function selectionOf(type: AnyCrdt, all: Rows, wanted: Wanted): Selection {
   const { keys, prefix = '' } = wanted.filter ?? {}
-  const owner = {}
+  const [owner, rowAt] = [{}, storedRows(type, all)]
   let rows: AnyChamp = emptyChamp()
   const visit = (key: Scalar): void => {
-    const stored = (key as string).startsWith(prefix) ? storedRow(type, all, key) : undefined
+    const stored = (key as string).startsWith(prefix) ? rowAt(key) : undefined
     if (stored && selects(wanted, stored)) rows = champUpdate(rows, key, () => stored.cell, owner)
   }
   if (keys === undefined) champEach(all.state as AnyChamp, (_, key) => visit(key))

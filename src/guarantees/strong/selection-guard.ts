@@ -14,7 +14,7 @@ import type { TypedField } from '../membership/field-types'
 import { deny, rejectedBy } from '../membership/operations'
 import { decodePatch, type Rows } from '../rows/patch'
 import { LogTail } from '../rows/row-log'
-import { entryFor, type Reader, selectionOf, storedRow, withChanges } from '../rows/selection'
+import { entryFor, type Reader, selectionOf, storedRows, withChanges } from '../rows/selection'
 import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo } from './field-data'
 import type { FieldUse, RowsAnswer } from './messages'
 import { datumIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
@@ -43,7 +43,7 @@ function versionOf({ context, settings, key }: Served, name: string, data: Regis
 
 /** Returns true or false for an existing row, and undefined for an absent one. */
 function mayRead({ field, rows }: MapVersion, reader: Reader, key: Scalar): boolean | undefined {
-  const stored = storedRow(field.type, rows, key)
+  const stored = storedRows(field.type, rows)(key)
   return stored.row === undefined ? undefined : reader(stored.key, stored.row)
 }
 

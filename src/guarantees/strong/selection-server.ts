@@ -13,7 +13,7 @@ import { type LiveMessage, watchField } from '../live/part'
 import type { TypedField } from '../membership/field-types'
 import { newAttempt, ownId } from '../membership/operations'
 import type { Rows } from '../rows/patch'
-import { type Selection, type StoredRow, selectionName, storedRow, withChanges } from '../rows/selection'
+import { type Selection, type StoredRow, selectionName, storedRows, withChanges } from '../rows/selection'
 import { hasRows } from '../rows/used-keys'
 import { decoded, isReadable, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
@@ -109,7 +109,8 @@ export function notifyOfAll(context: SelectionContext, key: string, peer: string
 /** Returns the rows that differ between two versions of a map. */
 export function changedRows({ type }: TypedField, before: Rows, after: Rows): readonly StoredRow[] {
   const changes: StoredRow[] = []
-  eachDifference(before.state as AnyChamp, after.state, key => changes.push(storedRow(type, after, key)))
+  const rowAt = storedRows(type, after)
+  eachDifference(before.state as AnyChamp, after.state, key => changes.push(rowAt(key)))
   return changes
 }
 
