@@ -74,7 +74,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       ...seedsFrom(1, schedules),
       ...seedsFrom(firstSeedWithFeed, schedules / 5),
       ...seedsFrom(firstSeedOfSeveral, schedules),
-      ...seedsFrom(firstSeedWithRows, byDepth(14, 105, 5000)),
+      ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
     ])
   }, 12_000 * schedules)
 

@@ -9,7 +9,7 @@ import { withoutHidden } from '../../src/node/outbox/agreement'
 import { emptyLedger } from '../../src/node/outbox/ledger'
 import { rowsMarker } from '../../src/node/rows/markers'
 import { type Story, story } from '../outbox/stories'
-import { keysOf, rowStory, rules, type Shop, schema } from './stories'
+import { rowStory, rules, type Shop, schema } from './stories'
 
 const onDemand = ['cards', 'orders']
 const asAnn = { rules, authorize: () => ({ write: true, user: { id: 'ann' } }) }
@@ -65,19 +65,22 @@ test(
 test(
   'rows that stay readable for a changed user are still there after an offline reload',
   rowStory(async w => {
-    await w.client('bob')
-    w.server.orders.change(orders => orders.set('mine', order('ann')))
-    const ann = await w.client('ann')
+    const [ann, admin] = [await w.client('ann'), await w.client('admin')]
+    const give = ({ orders }: Shop, prefix: string) =>
+      orders.change(edit => {
+        for (let at = 0; at < 40; at++) edit.set(`${prefix}${at}`, order('ann'))
+      })
     w.server.tags.change(tags => tags.add('new'))
-    const { store: admin } = await w.client('admin')
-    await w.reached(admin.orders.change(orders => orders.set('gift', order('ann'))))
-    w.server.cards.change(cards => cards.at('a').column.set('done'))
+    await w.reached(give(admin.store, 'a'))
+    give(w.server, 'b')
     await w.pass(1000)
     w.server.permit('ann', { write: true, user: { id: 'ann', isAdmin: false } })
     await w.pass(1000)
+    give(w.server, 'c')
+    await w.pass(1000)
     ann.line.cut()
     const { store } = await ann.reload()
-    expect([keysOf(store.orders.value), store.status().damaged]).toEqual([['gift', 'mine'], []])
+    expect([store.orders.value.size, store.status().damaged]).toEqual([120, []])
   }),
 )
 
@@ -172,21 +175,21 @@ test(
 )
 
 test(
-  'a client sees no transaction in part if a rejection makes the server accept several in one step',
+  'a client sees no transaction in part if the server accepts several in one step',
   story(true, async w => {
-    await w.serve(schema, asAnn)
-    const line = w.at.line()
-    const [writer, reader] = [await w.open(schema, { peers: [line] }), await w.open(schema, { peers: [w.at.line()] })]
+    await w.serve(schema, { ...asAnn, disk: w.disk(100) })
+    const start = () => w.open(schema, { peers: [w.at.line()] })
+    const [reader, ...writers] = [await start(), await start(), await start(), await start()]
     await w.pass(1000)
     const splits = splitsIn(reader)
-    line.cut()
-    for (const item of ['tea', 'forbidden', 'milk'])
-      writer.transaction('eventual', ({ tags, orders }) => {
-        tags.add(item)
-        orders.set(item, { owner: 'ann', item })
-      })
-    line.heal()
+    writers.forEach((writer, at) => {
+      for (const item of ['forbidden', `tea ${at}`])
+        writer.transaction('eventual', ({ tags, orders }) => {
+          tags.add(item)
+          orders.set(item, { owner: 'ann', item })
+        })
+    })
     await w.pass(1000)
-    expect([splits, reader.orders.value.size]).toEqual([[], 2])
+    expect([splits, reader.orders.value.size]).toEqual([[], 3])
   }),
 )
