@@ -135,7 +135,7 @@ export function askUpstream(
   setRows(context, { asked: { round, filters, dots } })
 }
 
-/** The upstream sends some dots only to the neighbor that has submitted them. Its entries here wait for those, as may its next ones. */
+/** A neighbor's entries wait for dots that the upstream may send only to that neighbor. */
 export function askForDots(context: RowsContext): void {
   const { upstream, contacts } = context.outbox
   if (upstream === undefined || context.outbox.decides || !contactOf(context, upstream).source?.isOpen) return

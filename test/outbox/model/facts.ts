@@ -82,7 +82,7 @@ export class Facts {
     return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user) && !this.editsLostRow(change)
   }
 
-  /** The exception "Pending edits of the lost content are rejected, also if they arrive before a client that restores it". */
+  /** The exception "Pending edits of the lost content are rejected", also if another store restores it later. */
   editsLostRow(change: Change, failedMs = Number.POSITIVE_INFINITY): boolean {
     return this.history.changes.some(
       other =>
@@ -196,7 +196,7 @@ export class Facts {
     return this.history.changes.filter(other => other !== creator && this.writesRow(other, field, slot))
   }
 
-  /** Returns the changes that may have created the row of a token again. Under `onConflict`, that shows its old content. */
+  /** Returns the changes that may have created the row of a token again. Under `onConflict`, that revives it. */
   recreatorsOf(field: string, token: string): Change[] {
     const { hasRows, hasWholeRows, reusesKeys } = this.traitsOf(field)
     if (!hasRows || !hasWholeRows) return []

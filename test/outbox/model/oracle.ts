@@ -155,10 +155,11 @@ class Oracle {
     if (calls > 1 && facts.lossesOf(change).length === 0)
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
-    // Only the tab that submitted the change may know the reason.
+    // Only the tab that submitted the change may know the reason. Behind an edge, not even that one may.
+    const mayLackReason = this.hasEdge && history.statistics.has('row rules')
     const namesLoss = [failure.reason, change.rejection?.reason].some(
       reason =>
-        reason?.includes('that the server has lost') || (this.hasEdge && reason?.endsWith('rejected the change.')),
+        reason?.includes('that the server has lost') || (mayLackReason && reason?.endsWith('rejected the change.')),
     )
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')

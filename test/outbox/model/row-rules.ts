@@ -20,7 +20,7 @@ export const mayReadRow = (role: Role, field: Field, row: unknown): boolean =>
 export const tokensOfRow = ({ kind }: Field, row: unknown): readonly string[] =>
   row === undefined ? [] : kinds[kind]!.tokens(new Map([['', row]]) as never)
 
-/** Records that the readers of a row could see its tokens. The first version does not show labels, so its key stands for them. */
+/** Records that the readers of a row could see its tokens. Its key stands for the labels that version 1 hides. */
 export function recordOwners({ owners }: History, field: Field, rowKey: string, row: unknown): void {
   const hidesLabels = 'note' in Object(row) && !('labels' in Object(row))
   for (const token of [...tokensOfRow(field, row), ...(hidesLabels ? [rowKey] : [])]) {
