@@ -143,9 +143,12 @@ export class Facts {
           ? adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])
           : []
       const tokens = [...touches, ...(change.reverts ? [...adds, ...removes] : [])]
+      // For its author, a blind write creates the row.
+      const blind = touches.flatMap(token => this.recreatorsOf(field, token))
       return tokens
         .flatMap(token => [token, ...this.ancestorsOf(field, token)])
         .flatMap(token => creators.get(keyOf(field, token)) ?? [])
+        .concat(blind.filter(other => other.life.user === change.life.user))
     })
     // The undo of a write that repeats a value restores the earlier write of that value.
     const repeated = (change.reverts ?? []).flatMap(({ effects }) =>

@@ -473,7 +473,9 @@ class Oracle {
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
     if (facts.mayBeRestoredUnseen(remover, field, token) || this.undoesOnlyRepeat(field, token, remover)) return false
     const isUndoHere = (other: Change): boolean => !!other.reverts && other.effects.some(each => each.field === field)
-    if (facts.recreatorsOf(field, token).some(other => mayOutlast(other) || !this.isSure(other))) return false
+    // The undo of a creation leaves a row whole if another store has created it too (docs/undo.md).
+    const mayKeepRow = (other: Change) => mayOutlast(other) || !this.isSure(other) || remover.reverts?.includes(other)
+    if (facts.recreatorsOf(field, token).some(mayKeepRow)) return false
     if (!facts.traitsOf(field).keeps) return true
     const family = [token, ...facts.ancestorsOf(field, token)]
     const isRelated = (touched: string): boolean =>
