@@ -8,8 +8,8 @@ import { contextLeq } from '../core/clock/causal-context'
 import type { Dot } from '../core/clock/dot'
 import type { ReplicaId } from '../core/clock/replica-id'
 import { hashWriter } from '../core/codec/hash-writer'
-import type { Json } from '../core/codec/value'
-import { champDelete, champSet } from '../core/collections/champ'
+import { type Json, valuesEqual } from '../core/codec/value'
+import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { editionOf } from '../node/old-storage/edition'
 import { emptyLedger } from '../node/outbox/ledger'
@@ -42,6 +42,8 @@ export interface Journal {
   tip: Snapshot | undefined
   /** The number of records. */
   length: number
+  /** True for a map whose rows come and go. Its snapshots have only the rows of their edit, so a hidden row leaves the storage. */
+  isOfRows: boolean
 }
 
 /** The content of a record. */
@@ -52,8 +54,33 @@ export interface Update {
   readonly restored: RestoredDots
 }
 
-export function emptyJournal({ type, at }: Pick<Journal, 'type' | 'at'>): Journal {
-  return { type, at, steps: new Map(), restored: noneRestored(), tip: undefined, length: 0 }
+export function emptyJournal({ type, at }: Pick<Journal, 'type' | 'at'>, isOfRows = false): Journal {
+  return { type, at, steps: new Map(), restored: noneRestored(), tip: undefined, length: 0, isOfRows }
+}
+
+/** Returns the keys that an edit of a map has changed. */
+export function keysOfEdit({ before, after }: FieldEdit): string[] {
+  const keys: string[] = []
+  eachDifference<string, unknown>(before.state, after.state, key => keys.push(key))
+  return keys.sort()
+}
+
+/** Returns an edit in the form that is saved. */
+function savedEdit({ isOfRows }: Journal, edit: FieldEdit): FieldEdit {
+  if (!isOfRows) return edit
+  const keys = keysOfEdit(edit)
+  const onlyRows = (snapshot: Snapshot): Snapshot => {
+    const cells = keys.map(key => [key, champGet(snapshot.state as Champ<string, unknown>, key)] as const)
+    return { ...snapshot, state: champOf(cells.filter(([, cell]) => cell !== undefined)) }
+  }
+  return { ...edit, before: onlyRows(edit.before), after: onlyRows(edit.after) }
+}
+
+/** Returns true if the last saved edit of a step has grown to other rows, which its saved start lacks. */
+function hasOtherRows({ isOfRows, steps }: Journal, [id, { edits }]: Update['changed'][number]): boolean {
+  const known = isOfRows ? steps.get(id)?.edits : undefined
+  if (known === undefined) return false
+  return !valuesEqual(keysOfEdit(known.at(-1) as FieldEdit), keysOfEdit(edits[known.length - 1] as FieldEdit))
 }
 
 /** Returns what a journal lacks of a track. */
@@ -78,7 +105,8 @@ export function writeRecord(journal: Journal, { removed, changed, restored }: Up
     const { head } = to
     head.uint(journal.length++)
     if (journal.length === 1) head.uint(initialHash(journal))
-    head.list(removed, id => {
+    const replaced = changed.filter(each => hasOtherRows(journal, each)).map(([id]) => id)
+    head.list([...removed, ...replaced], id => {
       head.uint(id)
       journal.steps.delete(id)
     })
@@ -127,8 +155,9 @@ function writeStep(journal: Journal, to: BlobWriter, known: FieldStep | undefine
   if (known === undefined) {
     to.head.uint(Number(step.isRedo))
     to.head.optional(step.selection)
-  } else writeSnapshot(journal, to, (step.edits[count - 1] as FieldEdit).after)
-  to.head.list(step.edits.slice(count), ({ writer, before, after }) => {
+  } else writeSnapshot(journal, to, savedEdit(journal, step.edits[count - 1] as FieldEdit).after)
+  to.head.list(step.edits.slice(count), edit => {
+    const { writer, before, after } = savedEdit(journal, edit)
     to.head.id(writer)
     writeSnapshot(journal, to, before)
     writeSnapshot(journal, to, after)
@@ -154,9 +183,21 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
     (tip.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
     contextLeq(tip.seen, seen) &&
     editionOf(tip.seen) === editionOf(seen)
-  to.head.uint(Number(follows))
-  to.blob(encodeQuickly(type, follows ? diff(type, version, tip) : version))
+  const delta = follows ? diff(type, version, tip) : undefined
+  // A row enters or leaves without new dots, which a difference cannot express.
+  const isExact = follows && (!journal.isOfRows || hasSameState(type, merge(type, tip, delta as Snapshot), version))
+  to.head.uint(Number(isExact))
+  to.blob(encodeQuickly(type, isExact ? (delta as Snapshot) : version))
   journal.tip = version
+}
+
+function hasSameState(type: AnyCrdt, a: Snapshot, b: Snapshot): boolean {
+  const hashOf = ({ state }: Snapshot): number => {
+    const writer = hashWriter(0)
+    type.write(writer, state)
+    return writer.hash()
+  }
+  return hashOf(a) === hashOf(b)
 }
 
 function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {

@@ -4,12 +4,14 @@
 
 import { highestOf } from '../core/clock/causal-context'
 import { shownOf } from '../node/outbox/context'
+import { rowsMarker } from '../node/rows/markers'
+import type { WrittenRows } from '../node/rows/part'
 import { schemasOf } from '../node/schema/state'
 import type { StoreContext } from '../store/context'
 import type { UndoRecords } from '../store/disk'
 import { shownFields } from '../store/plan'
 import { soon } from '../store/platform'
-import { emptyJournal, type Journal, readRecord, type Update, updateFor, writeRecord } from './undo-journal'
+import { emptyJournal, type Journal, keysOfEdit, readRecord, type Update, updateFor, writeRecord } from './undo-journal'
 import { addSteps, hasEdit, type Recorder, type Steps, type Track } from './undo-state'
 
 /** A journal is rewritten once it has grown by the size of its first record, plus this. */
@@ -65,10 +67,11 @@ function startSaving(recorder: Recorder): () => void {
       )
     }
     for (const track of tracks.values()) {
-      if (!saving.stored.has(track)) {
-        load(saving, track, keysOf(track.place.name))
-        if (saving.records !== context.undoRecords) restart(saving, track)
-      }
+      const isNew = !saving.stored.has(track)
+      if (isNew) load(saving, track, keysOf(track.place.name))
+      const isOutdated = hasSomeRows(context, track) && !saving.stored.get(track)?.journal.isOfRows
+      if (isOutdated) keepRows(context, track)
+      if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
       if (isHidden(context, track.place.name))
         for (const step of [...track.stack.undo, ...track.stack.redo]) step.edits.delete(track)
     }
@@ -94,6 +97,18 @@ function isHidden(context: StoreContext, name: string): boolean {
   return context.state().partial.lacks.includes(name)
 }
 
+/** Returns true if the store holds only some rows of a field. */
+function hasSomeRows(context: StoreContext, { place }: Track): boolean {
+  return isHidden(context, rowsMarker(place.of, place.name))
+}
+
+/** Keeps the rows of all steps loaded. The node knows only those that were changed since it started. */
+function keepRows(context: StoreContext, track: Track): void {
+  const { place, stack } = track
+  const keys = [...stack.undo, ...stack.redo].flatMap(step => step.edits.get(track)?.flatMap(keysOfEdit) ?? [])
+  if (keys.length > 0 && !context.isClosed) context.take<WrittenRows>({ kind: 'written rows', field: place.name, keys })
+}
+
 /** Returns the undo records of a storage, oldest first. */
 function keysIn(records: UndoRecords | undefined): { key: string; number: number; name: string }[] {
   const keys = new Set(records && [...records.found.records.keys(), ...records.found.damaged])
@@ -114,8 +129,11 @@ function numberAfter(recorder: Recorder, highest: number): void {
 
 /** Starts an empty journal for a field, and deletes its previous one with the next write. */
 function restart({ recorder, stored, garbage }: Saving, track: Track, keys: string[] = []): Stored {
+  const { context } = recorder
   const { of, at } = track.place
-  const fresh: Stored = { journal: emptyJournal({ type: recorder.context.plan[of], at }), keys, room: slackBytes }
+  // Records that were found may have been written while the store had the whole map.
+  const journal = emptyJournal({ type: context.plan[of], at }, keys.length === 0 && hasSomeRows(context, track))
+  const fresh: Stored = { journal, keys, room: slackBytes }
   garbage.push(stored.get(track)?.keys ?? [])
   stored.set(track, fresh)
   return fresh

@@ -11,6 +11,7 @@ import { eachDifference } from '../../core/collections/champ-diff'
 import { dotsIn } from '../change-filter'
 import { cancelTimer, setTimer } from '../effects'
 import { sameFields } from '../field-set'
+import type { NodeStart } from '../node-event'
 import { classes, type DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import { baseOf, confirmedOf, contactOf, followerOf, ownerOf, post, shownOf } from '../outbox/context'
@@ -18,7 +19,7 @@ import { hasDots } from '../outbox/ledger'
 import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
 import { pinnedRows } from './cache'
-import { cellsIn, digestsOf, type RowsSettings } from './fields'
+import { cellsIn, digestsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, filterOf, isCovered } from './filter'
 import type { Interest, RowsBody, RowsMessage, Want } from './messages'
 import { filtersIn } from './sinks'
@@ -60,17 +61,35 @@ export function endIdle(context: RowsContext, id: string): void {
 
 const writtenMax = 1000
 
-/** Keeps the rows of a change that can be undone, also when they leave their filters. */
+/** Keeps rows that an undo may need, also when they leave their filters. */
+export function keepRows(context: RowsContext, map: RowMap, keys: readonly string[]): void {
+  let { written } = context.rows
+  for (const key of keys.slice(-writtenMax)) {
+    if (written.has(rowId(map, key))) continue
+    written = written.with(rowId(map, key), filterOf(map.name, { keys: [key] }))
+    if (written.size > writtenMax) written = written.without(written.keys().next().value as string)
+  }
+  if (written !== context.rows.written) setRows(context, { written })
+}
+
+/** Keeps the rows of a change that can be undone. */
 export function keepWritten(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   const before = context.outboxBefore?.[of].follower?.shown
-  let { written } = context.rows
-  for (const map of before ? settings.maps.filter(each => each.of === of) : [])
-    eachDifference(cellsIn(before?.state, map), cellsIn(shownOf(context, of).state, map), key => {
-      if (written.has(rowId(map, key))) return
-      written = written.with(rowId(map, key), filterOf(map.name, { keys: [key] }))
-      if (written.size > writtenMax) written = written.without(written.keys().next().value as string)
-    })
-  if (written !== context.rows.written) setRows(context, { written })
+  for (const map of before ? settings.maps.filter(each => each.of === of) : []) {
+    const keys: string[] = []
+    eachDifference(cellsIn(before?.state, map), cellsIn(shownOf(context, of).state, map), key => keys.push(key))
+    keepRows(context, map, keys)
+  }
+}
+
+/** Keeps the deletions that a saved undo history may need. No server sends them again, and that history may load later. */
+export function keepDeletions(context: RowsContext, settings: RowsSettings, { records }: NodeStart): void {
+  const histories = [...records.keys()].filter(key => key.startsWith('undo/'))
+  for (const map of settings.maps.filter(({ name }) => histories.some(key => key.endsWith(`/${name}`)))) {
+    const cells = [...champEntries(cellsIn(context.rows[map.of].table, map))]
+    const keys = cells.flatMap(([key, cell]) => (map.show.shows(cell) ? [] : key))
+    keepRows(context, map, keys)
+  }
 }
 
 function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings): Filter[] {

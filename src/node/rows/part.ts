@@ -7,7 +7,17 @@ import { reply } from '../effects'
 import type { ReplicatedRequest, RequestEvent } from '../node-event'
 import { classes } from '../node-message'
 import type { Part } from '../part'
-import { askForDots, askUpstream, endIdle, hasRows, informNeighbors, keepWritten, subscribe } from './demand'
+import {
+  askForDots,
+  askUpstream,
+  endIdle,
+  hasRows,
+  informNeighbors,
+  keepDeletions,
+  keepRows,
+  keepWritten,
+  subscribe,
+} from './demand'
 import type { RowsSettings } from './fields'
 import type { Filter } from './filter'
 import type { RowsHooks } from './hooks'
@@ -25,6 +35,13 @@ export interface RowsRequest {
   readonly count: 1 | -1
 }
 
+/** A saved undo history needs these rows of the map with this stored name. */
+export interface WrittenRows {
+  readonly kind: 'written rows'
+  readonly field: string
+  readonly keys: readonly string[]
+}
+
 /** The node that this one replaces passes on its rows and filters. */
 interface HandOver {
   readonly kind: 'previous rows'
@@ -33,16 +50,17 @@ interface HandOver {
   readonly lacks: readonly string[]
 }
 
-type Request = RowsRequest | HandOver | Extract<ReplicatedRequest, { kind: 'change' }>
+type Request = RowsRequest | WrittenRows | HandOver | Extract<ReplicatedRequest, { kind: 'change' }>
 
 export function rowsPart(settings: RowsSettings): Part {
   const part: Part<WithRows, RowsMessage, Request> & RowsHooks = {
     name: 'rows',
-    requests: ['rows', 'previous rows', 'change'],
+    requests: ['rows', 'written rows', 'previous rows', 'change'],
     initial: { rows: emptyRows() },
     codec: rowsCodec,
     classesLoaded(context, event) {
       for (const of of classes) loadRows(context, settings, of, event)
+      keepDeletions(context, settings, event)
     },
     start(context) {
       // The application may need a moment to subscribe again.
@@ -111,10 +129,13 @@ function request(
     return
   }
   if (asked.kind === 'rows') subscribe(context, asked.filter, asked.count)
+  else if (asked.kind === 'written rows')
+    for (const map of settings.maps) keepRows(context, map, map.name === asked.field ? asked.keys : [])
   else {
     const { own, written } = asked.rows
     for (const { filter, subscribers } of own.values()) subscribe(context, filter, subscribers)
-    setRows(context, { written })
+    for (const map of settings.maps)
+      for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
     // The rows of another user, or of another read list, do not count.
     if (asked.lacks.join() === context.partial.lacks.join())
       for (const of of classes) updateRows(context, settings, of, asked.rows[of])
