@@ -8,7 +8,7 @@ import { classes, type DataClass } from './node-message'
 import type { NodeState } from './node-state'
 import { shownOf } from './outbox/context'
 import { knownBy } from './outbox/queries'
-import { peersOf } from './replicated/partial-state'
+import { copyFor, peersOf } from './replicated/partial-state'
 
 /** The status of a node. */
 export interface NodeStatus {
@@ -61,7 +61,10 @@ function peerStatus(state: NodeState, name: string): PeerStatus {
   for (const of of classes) {
     const { seen } = shownOf(state, of)
     const theirs = knownBy(state, of, name, { eventual, causal }[of]?.seen)
-    behind[of] = lacking(isApart ? subtractContexts(seen, state[of].sync.replica.seen) : seen, theirs)
+    // A peer with some rows never receives the dots that its copy skips.
+    const copy = copyFor(state, of, name)
+    const due = copy?.isQuiet ? copy.sync.replica.seen : seen
+    behind[of] = lacking(isApart ? subtractContexts(seen, state[of].sync.replica.seen) : due, theirs)
     ahead[of] = lacking(theirs, seen)
   }
   const heard = [eventual?.heardMs, causal?.heardMs].filter(ms => ms !== undefined)

@@ -34,6 +34,16 @@ describe('a read rule', () => {
   )
 
   test(
+    'leaves no client behind in the status of the server',
+    rowStory(async w => {
+      const [ann] = [await w.client('ann'), await w.client('bob')]
+      ann.store.orders.change(orders => orders.set('1', order('ann', 'tea')))
+      await w.pass(5000)
+      expect(Object.values(w.server.status().peers).map(({ behind }) => behind)).toEqual([0, 0])
+    }),
+  )
+
+  test(
     'moves a row between users when it changes, also for one who is offline',
     rowStory(async w => {
       const [ann, away, bob] = [await w.client('ann'), await w.client('ann:phone'), await w.client('bob')]
