@@ -240,6 +240,7 @@ test.each([
   [{ keys: 'a' }, 'keys must be strings'],
   [{ where: { owner: undefined } }, 'where.owner must be a string, a number, a boolean or null'],
   [{ where: { owner: ['ann'] } }, 'where.owner must be'],
+  [{ where: { due: new Date(0) } }, 'where.due must be a string, a number, a boolean or null, got a Date'],
 ])('the filter %j is refused', async (filter, message) => {
   const store = await open(schema)
   expect(() => store.cards.rows(filter as never)).toThrow(`cards.rows: ${message}`)
