@@ -4,6 +4,7 @@
 
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'
 import { invariant, show } from '../core/base/error'
+import type { WithFilter } from '../store/rows'
 
 /** Maps each store and handle to the one that holds the server's data. */
 const ServerSide = /* @__PURE__ */ createContext<ReadonlyMap<object, object>>(/* @__PURE__ */ new Map())
@@ -59,5 +60,15 @@ export function serverSideIn<Source extends object>(all: ReadonlyMap<object, obj
   invariant(typeof source === 'object' && source !== null, 'argument', () => {
     return `React: expected a store or one of its fields, got ${show(source)}. Render the component after the store has opened. See docs/frameworks/next.md.`
   })
-  return (all.get(source) ?? source) as Source
+  return (all.get(source) ?? serverRows(all, source) ?? source) as Source
+}
+
+type WithRows = { readonly rows?: unknown }
+
+/** If `source` is a handle that `rows` has returned, returns the server's handle for the same filter. */
+function serverRows(all: ReadonlyMap<WithRows, WithRows>, source: Partial<WithFilter>): unknown {
+  const filter = all.size > 0 && !('status' in source) ? source.filter : undefined
+  const rowsOf = (field: WithRows): unknown => (typeof field?.rows === 'function' ? field.rows(filter) : undefined)
+  const found = filter && [...all].find(([field]) => rowsOf(field) === source)
+  return found && rowsOf(found[1])
 }

@@ -13,7 +13,7 @@ import type { ReplicatedCode } from '../node/replicated/peers'
 import { settingsOf } from '../node/replicated/settings'
 import { whyNoRows } from '../node/rows/cells'
 import type { RowMap } from '../node/rows/fields'
-import { type Filter, filterOf, isCovered, matches } from '../node/rows/filter'
+import { type Filter, filterOf, isCovered, matches, type RowFilter } from '../node/rows/filter'
 import { markersFor, rowsMarker } from '../node/rows/markers'
 import { type RowsRequest, rowsPart } from '../node/rows/part'
 import { noFilters, type WithRows } from '../node/rows/state'
@@ -22,6 +22,7 @@ import { behindView } from '../types/champ-view'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StoreContext } from './context'
 import { type Field, type LocalField, type Plan, shownFields } from './plan'
+import { soon } from './platform'
 import type { Subscribe } from './watchers'
 
 /** The rows that a filter selects. */
@@ -42,6 +43,11 @@ export interface RowsHandle<Shown> {
   readonly value: Shown
   /** Calls `listener` after each change of the rows, and when they become complete. Returns an unsubscribe function. */
   readonly subscribe: Subscribe<Shown>
+}
+
+/** Lets `Hydration` find the same rows in another store. */
+export interface WithFilter {
+  readonly filter: RowFilter
 }
 
 type AnyRows = ReadonlyMap<string, unknown>
@@ -74,7 +80,11 @@ export function sharedRows<Shown>(
   const made = make(filter)
   const kept: Kept = {
     count: 0,
-    handle: Object.freeze<RowsHandle<Shown>>({
+    handle: Object.freeze<RowsHandle<Shown> & WithFilter>({
+      get filter() {
+        const { keys, prefix, where } = filter
+        return { ...(keys && { keys: [...keys] }), prefix, where: Object.fromEntries(where) }
+      },
       get value() {
         return made.value
       },
@@ -114,8 +124,9 @@ export function localRows(
     }
     const watched = context.watchers.watch(current)
     const count = (count: 1 | -1): void => {
-      if (!context.isClosed && context.options.onDemand?.includes(field.label))
-        context.take<RowsRequest>({ kind: 'rows', filter, count })
+      if (!context.options.onDemand?.includes(field.label)) return
+      // Later, because the node takes no request while a recipe runs.
+      soon(() => context.isClosed || context.take<RowsRequest>({ kind: 'rows', filter, count }))
     }
     return {
       get value() {
@@ -181,6 +192,9 @@ const mapsOf = /* @__PURE__ */ memoByIdentity((plan: Plan): readonly RowMap[] =>
     const { name, of, at, type, datum } = field
     if (whyNoRows(shownTypeOf(plan, field), datum.guarantee) !== undefined) return []
     const { show } = behindView(fieldView(plan[of], plan[of].bottom, at) as object) as Pick<RowMap, 'show'>
-    return { name, of, at, type, cell: (type as AnyCrdt & Pick<RowMap, 'cell'>).cell, show }
+    const row = shownTypeOf(plan, field).children[0]?.[1]
+    const shape = row?.lens?.shape ?? row
+    const properties = shape?.tag === 'struct' ? shape.children.map(([label]) => label) : undefined
+    return { name, of, at, type, properties, cell: (type as AnyCrdt & Pick<RowMap, 'cell'>).cell, show }
   }),
 )

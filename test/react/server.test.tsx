@@ -1,7 +1,9 @@
 // @vitest-environment happy-dom
 // A page that a server renders and a browser takes over: both show the same, whatever the browser's store knows already.
 
-import { expect, test, vi } from 'vitest'
+import { eventual, lwwMap } from 'meldkit'
+import { open, type Store } from 'meldkit/store'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Hydration, useField, useOutcome, useStatus, useView } from '../../src/react/index'
 import { html, openShop, type ShopStore, shows, takeOver } from './support'
 
@@ -44,6 +46,26 @@ test('a browser that knows more takes the page over without a mismatch, and then
   await shows(await takeOver(page, node, error => errors.push(error)), 'coffee milk,tea browser ok')
   expect(errors).toEqual([])
   expect(complaints).not.toHaveBeenCalled()
+})
+
+test('filtered rows are hydrated with the rows of the server', async () => {
+  const schema = { seats: eventual(lwwMap<number>()), tables: eventual(lwwMap<number>()) }
+  function Seats({ store }: { store: Store<typeof schema> }) {
+    const { value } = useField(store.tables.rows({ prefix: 'A' }))
+    return <b>{`${value.size} ${useView(store.tables.rows({ keys: ['A2'] }), rows => rows.value.size)}`}</b>
+  }
+  const [store, server] = [await open(schema), await open(schema)]
+  onTestFinished(async () => void (await Promise.all([store.close(), server.close()])))
+  server.tables.change(tables => tables.set('A1', 1))
+  store.tables.change(tables => ['A1', 'A2', 'B1'].forEach(key => tables.set(key, 1)))
+  const errors: unknown[] = []
+  const node = (
+    <Hydration store={store} server={server}>
+      <Seats store={store} />
+    </Hydration>
+  )
+  await shows(await takeOver(html(<Seats store={server} />), node, error => errors.push(error)), '2 1')
+  expect(errors).toEqual([])
 })
 
 test('without it React finds the mismatch', async () => {

@@ -140,24 +140,27 @@ const loading: Rows<unknown> = { value: /* @__PURE__ */ new Map(), isComplete: f
 /** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
 const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
   const { rows } = features
-  const real = () => rows.isLoaded() && rows.get().localRows(context, place, filter, localReader(context, place))
-  const read = () => (real() || { value: loading }).value
-  const late = (): RowsHandle<unknown> => {
-    rows
-      .load()
-      .then(() => {
-        read()
-        context.settled()
-      })
-      .catch(context.onError)
-    return {
-      get value() {
-        return read()
-      },
-      ...context.watchers.watch(read),
+  const real = () => rows.get().localRows(context, place, filter, localReader(context, place))
+  if (rows.isLoaded()) return real()
+  const read = (): unknown => {
+    try {
+      return real().value
+    } catch {
+      // An invalid filter goes to `onError` once. Throwing here would stop all listeners of the store.
+      return loading
     }
   }
-  return real() || late()
+  rows
+    .load()
+    .then(real)
+    .then(() => context.settled())
+    .catch(context.onError)
+  return {
+    get value() {
+      return read()
+    },
+    ...context.watchers.watch(read),
+  }
 }
 
 /** Changes a datum. */

@@ -33,6 +33,8 @@ export interface RowMap {
   readonly type: AnyCrdt
   /** The type of its cells. */
   readonly cell: AnyCrdt
+  /** The properties of its rows, if those are structs. */
+  readonly properties: readonly string[] | undefined
   /** Shows a cell as the application sees it. */
   readonly show: Show<unknown, unknown>
 }

@@ -45,10 +45,12 @@ interface Selection {
   readonly scanning: readonly Filter[]
 }
 
-function selectionOf(filters: Iterable<Filter>, { name }: RowMap): Selection {
+function selectionOf(filters: Iterable<Filter>, { name, properties }: RowMap): Selection {
   const [byKey, scanning] = [new Map<string, Filter[]>(), [] as Filter[]]
-  for (const filter of filters) {
-    if (filter.field !== name) continue
+  for (const given of filters) {
+    if (given.field !== name) continue
+    // A follower with another schema version gets more rows, and tests the other properties itself.
+    const filter = { ...given, where: given.where.filter(([property]) => properties?.includes(property) !== false) }
     if (filter.keys === undefined) scanning.push(filter)
     for (const key of filter.keys ?? []) byKey.get(key)?.push(filter) ?? byKey.set(key, [filter])
   }

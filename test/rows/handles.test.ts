@@ -1,0 +1,61 @@
+// The handles that `rows` returns, in unusual places.
+
+import { eventual, lwwRegister, orMap, struct } from 'meldkit'
+import { evolve, inside, renamed } from 'meldkit/schema'
+import { open } from 'meldkit/store'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { features } from '../../src/store/features'
+import { lazy } from '../../src/store/lazy'
+import { story } from '../outbox/stories'
+import { keysOf, rowStory, schema } from './stories'
+
+const nothing = () => {}
+
+test(
+  'a recipe can subscribe and unsubscribe',
+  rowStory(async w => {
+    w.server.cards.change(cards => ['a', 'b'].forEach(key => cards.at(key).votes.increment()))
+    const { store } = await w.client('ann', { onDemand: ['cards'] })
+    const unsubscribe = store.cards.rows({ keys: ['a'] }).subscribe(nothing)
+    await w.pass(1000)
+    store.tags.change(() => {
+      unsubscribe()
+      store.cards.rows({ keys: ['b'] }).subscribe(nothing)
+    })
+    await w.pass(31_000)
+    expect(keysOf(store.cards.value)).toEqual(['b'])
+  }),
+)
+
+test('before the code for rows has loaded, an invalid filter is reported once and stops no listener', async () => {
+  const errors: unknown[] = []
+  const store = await open(schema, { onError: error => errors.push(error) })
+  const { rows } = features
+  onTestFinished(() => void Object.assign(features, { rows }))
+  Object.assign(features, { rows: lazy('rows', async () => rows.get()) })
+  const sizes: number[] = []
+  store.cards.rows({ key: 'a' } as never).subscribe(nothing)
+  store.cards.rows({ prefix: 'a' }).subscribe(({ value }) => sizes.push(value.size))
+  await vi.waitFor(() => expect(sizes).toEqual([0]))
+  store.cards.change(cards => cards.at('a').votes.increment())
+  await store.close()
+  expect([sizes, errors.map(String)]).toEqual([[0, 1], [expect.stringContaining('a filter has only keys')]])
+})
+
+test(
+  'a filter finds its rows on a server that has renamed the property',
+  story(true, async w => {
+    const v1 = { cards: eventual(orMap(struct({ column: lwwRegister(''), owner: lwwRegister('') }))) }
+    const server = await w.serve(evolve(v1, { cards: inside('cards', { lane: renamed('column') }) }))
+    server.cards.change(cards => {
+      for (const key of ['todo', 'done', 'other']) cards.at(key).lane.set(key)
+      cards.at('other').owner.set('bob')
+    })
+    const old = await w.open(v1, { onDemand: ['cards'], peers: [w.at.line()] })
+    const todo = old.cards.rows({ where: { column: 'todo', owner: '' } })
+    todo.subscribe(nothing)
+    await w.pass(1000)
+    expect([keysOf(todo.value.value), todo.value.isComplete]).toEqual([['todo'], true])
+    expect(old.cards.value.has('other')).toBe(false)
+  }),
+)
