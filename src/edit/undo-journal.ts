@@ -42,7 +42,7 @@ export interface Journal {
   tip: Snapshot | undefined
   /** The number of records. */
   length: number
-  /** True for a map whose rows come and go. Its snapshots have only the rows of their edit, so a hidden row leaves the storage. */
+  /** True for a map whose rows come and go. Its snapshots have only the rows of their edit. */
   isOfRows: boolean
 }
 

@@ -1,11 +1,11 @@
 // The handles that `rows` returns, in unusual places.
 
-import { eventual, lwwRegister, orMap, struct } from 'meldkit'
+import { count, eventual, lwwRegister, orMap, struct } from 'meldkit'
 import { evolve, inside, renamed } from 'meldkit/schema'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { features } from '../../src/store/features'
 import { lazy } from '../../src/store/lazy'
+import { rowsCode } from '../../src/store/rows-code'
 import { story } from '../outbox/stories'
 import { keysOf, rowStory, schema } from './stories'
 
@@ -27,12 +27,14 @@ test(
   }),
 )
 
-test('before the code for rows has loaded, an invalid filter is reported once and stops no listener', async () => {
+test('before the code for rows has loaded, views work, and an invalid filter stops no listener', async () => {
   const errors: unknown[] = []
   const store = await open(schema, { onError: error => errors.push(error) })
-  const { rows } = features
-  onTestFinished(() => void Object.assign(features, { rows }))
-  Object.assign(features, { rows: lazy('rows', async () => rows.get()) })
+  const loaded = { ...rowsCode }
+  const fetch = async () => loaded.get()
+  onTestFinished(() => void Object.assign(rowsCode, loaded))
+  Object.assign(rowsCode, lazy('rows', fetch))
+  expect(count(() => true)(store.cards.rows({}).value.value)).toBe(0)
   const sizes: number[] = []
   store.cards.rows({ key: 'a' } as never).subscribe(nothing)
   store.cards.rows({ prefix: 'a' }).subscribe(({ value }) => sizes.push(value.size))

@@ -135,12 +135,12 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
   )
 }
 
-const loading: Rows<unknown> = { value: /* @__PURE__ */ new Map(), isComplete: false }
-
 /** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
 const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
   const real = () => rowsCode.get().localRows(context, place, filter, localReader(context, place))
   if (rowsCode.isLoaded()) return real()
+  // Views accept no plain `Map`.
+  const loading = { value: place.type.view(place.type.bottom), isComplete: false }
   const read = (): unknown => {
     try {
       return real().value
