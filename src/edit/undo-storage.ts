@@ -106,7 +106,9 @@ function hasSomeRows(context: StoreContext, { place }: Track): boolean {
 function keepRows(context: StoreContext, track: Track): void {
   const { place, stack } = track
   const keys = [...stack.undo, ...stack.redo].flatMap(step => step.edits.get(track)?.flatMap(keysOfEdit) ?? [])
-  if (keys.length > 0 && !context.isClosed) context.take<WrittenRows>({ kind: 'written rows', field: place.name, keys })
+  const request: WrittenRows = { kind: 'written rows', field: place.name, keys }
+  // Without `onDemand`, a node has no part for rows before its first patch. The request then has no answer.
+  if (keys.length > 0 && !context.isClosed) context.currentNode().shell.request(request)
 }
 
 /** Returns the undo records of a storage, oldest first. */
