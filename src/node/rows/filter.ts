@@ -3,6 +3,7 @@
  */
 
 import { invariant, show } from '../../core/base/error'
+import { isDate } from '../../core/codec/date-values'
 import { DecodeError } from '../../core/codec/decode-error'
 import { isPlainObject } from '../../core/codec/value'
 import type { Scalar } from '../../core/collections/key'
@@ -48,7 +49,7 @@ const isScalar = (value: unknown): value is Scalar =>
  */
 export function filterOf(field: string, given: unknown, label = field): Filter {
   const expect = (fact: boolean, what: string, got: unknown): void =>
-    invariant(fact, 'argument', () => `${label}.rows: ${what}, got ${got instanceof Date ? 'a Date' : show(got)}.`)
+    invariant(fact, 'argument', () => `${label}.rows: ${what}, got ${isDate(got) ? 'a Date' : show(got)}.`)
   expect(isPlainObject(given), 'expected a filter such as { prefix: "A-" }', given)
   for (const [name, value] of Object.entries(given as object)) {
     expect(['keys', 'prefix', 'where'].includes(name), 'a filter has only keys, prefix and where', name)
