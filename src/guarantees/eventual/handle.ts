@@ -135,29 +135,31 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
   )
 }
 
-const loading: Rows<unknown> = { value: /* @__PURE__ */ new Map(), isComplete: false }
-
 /** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
 const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
-  const real = () =>
-    rowsCode.isLoaded() && rowsCode.get().localRows(context, place, filter, localReader(context, place))
-  const read = () => (real() || { value: loading }).value
-  const late = (): RowsHandle<unknown> => {
-    rowsCode
-      .load()
-      .then(() => {
-        read()
-        context.settled()
-      })
-      .catch(context.onError)
-    return {
-      get value() {
-        return read()
-      },
-      ...context.watchers.watch(read),
+  const real = () => rowsCode.get().localRows(context, place, filter, localReader(context, place))
+  if (rowsCode.isLoaded()) return real()
+  // Views accept no plain `Map`.
+  const loading = { value: place.type.view(place.type.bottom), isComplete: false }
+  const read = (): unknown => {
+    try {
+      return real().value
+    } catch {
+      // An invalid filter goes to `onError` once. Throwing here would stop all listeners of the store.
+      return loading
     }
   }
-  return real() || late()
+  rowsCode
+    .load()
+    .then(real)
+    .then(() => context.settled())
+    .catch(context.onError)
+  return {
+    get value() {
+      return read()
+    },
+    ...context.watchers.watch(read),
+  }
 }
 
 /** Changes a datum. */

@@ -10,6 +10,7 @@ import { contactOf, setContact, setOutbox } from '../outbox/context'
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
+import { withoutOutbox } from '../sync/without-past'
 import { dotsBy, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
@@ -86,6 +87,8 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
     if (names.length === 0) return undefined
     const maps = settings.maps.filter(map => map.of === of && names.includes(map.name) && !hasField(hidden, map.name))
+    // Several messages would show the other fields of a change before its rows.
+    if (context.outbox.role === 'follower') context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
     const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
     return {

@@ -79,17 +79,17 @@ export class Facts {
     if (!this.isAlwaysPermitted(change, user)) return false
     if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
     const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
-    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user)
+    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user) && !this.editsLostRow(change)
   }
 
   /** The exception "Pending edits of the lost content are rejected, also if they arrive before a client that restores it". */
-  editsLostRow(change: Change, failedMs: number): boolean {
+  editsLostRow(change: Change, failedMs = Number.POSITIVE_INFINITY): boolean {
     return this.history.changes.some(
       other =>
         other.number < change.number &&
         this.lossesOf(other).some(({ atMs }) => atMs <= failedMs) &&
-        (other.life !== change.life || !this.mayRestore(other, change.life.user)) &&
-        other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)),
+        other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)) &&
+        (other.life !== change.life || !this.mayRestore(other, change.life.user)),
     )
   }
 
@@ -111,9 +111,11 @@ export class Facts {
 
   /** An edit keeps a row that another tab deletes meanwhile, and so returns the bad title of that row. */
   writesBadToken({ effects }: Change): boolean {
-    return effects.some(
-      ({ field, adds, touches }) => adds.some(isBad) || (this.traitsOf(field).keeps === true && touches.some(isBad)),
-    )
+    return effects.some(({ field, adds, touches }) => {
+      // So does a blind write under `onConflict`.
+      const { keeps, hasRows, hasWholeRows } = this.traitsOf(field)
+      return adds.some(isBad) || ((keeps || (hasRows && hasWholeRows)) && touches.some(isBad))
+    })
   }
 
   /**
@@ -369,10 +371,12 @@ export class Facts {
 
   /** The limit that a relay server restores nothing of a lost change, after 30 s, if the user may restore only a part of it. */
   isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
-    const hasWaited = this.lossesOf(lost).some(({ atMs }) => atMs + 30_000 <= untilMs)
+    const { topology, hasRows } = this.schedule
+    // An edge can also lose what its server has saved.
+    const losses = hasRows && hasEdge(this.schedule) ? this.history.losses : this.lossesOf(lost)
+    const hasWaited = losses.some(({ atMs }) => lost.atMs <= atMs && atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
     // A client without some rows never has a whole repair, which any server needs that is cut off from the others.
-    const { topology, hasRows } = this.schedule
     return hasWaited && (hasRows ? serversOf(topology).length > 1 : topology === 'relay' && isRestricted)
   }
 
