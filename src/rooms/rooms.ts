@@ -59,6 +59,7 @@ export async function serve<S>(
   const onError = (error: unknown, room?: string): void =>
     quietly(error => (options.onError ? options.onError(error, room) : reportError(error)))(error)
   const plan = await prepare(schema, replica, actions)
+  features.rules.get().checkReadRules(options.rules, plan)
   const [lanes, counts, own] = [newLanes(), noCounts(), backendOf(options, clock, onError)]
   const feeds: FeedsHost = {
     all: namedFeeds(options, plan),

@@ -187,11 +187,13 @@ export function rowsPartOf(plan: Plan, onDemand: string | undefined, options: No
   })
 }
 
+/** A map that a migration has removed counts too, because older clients still use it. */
 const mapsOf = /* @__PURE__ */ memoByIdentity((plan: Plan): readonly RowMap[] =>
-  shownFields(plan.local).flatMap(field => {
+  plan.local.flatMap(field => {
     const { name, of, at, type, datum } = field
     if (whyNoRows(shownTypeOf(plan, field), datum.guarantee) !== undefined) return []
-    const { show } = behindView(fieldView(plan[of], plan[of].bottom, at) as object) as Pick<RowMap, 'show'>
+    const show = behindView(fieldView(plan[of], plan[of].bottom, at) as object)?.show as RowMap['show'] | undefined
+    if (show === undefined) return []
     const row = shownTypeOf(plan, field).children[0]?.[1]
     const shape = row?.lens?.shape ?? row
     const properties = shape?.tag === 'struct' ? shape.children.map(([label]) => label) : undefined

@@ -68,7 +68,8 @@ export class RuledAccess implements Access {
     private readonly peers: AccessPeers,
     private readonly versions?: OtherVersions,
   ) {
-    const { authorize, canApply } = parts.options
+    const { authorize, canApply, rules } = parts.options
+    checkReadRules(rules, parts.plan)
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
     this.gate = authorize && gateOf((connection, hello) => this.#admitted(authorize, connection, hello))
     this.changeFilter = (came, isOfRights = false) => this.#problemOf(came, isOfRights, allows)
@@ -259,6 +260,14 @@ function canChange({ write, strong, members }: Grant, change: FilteredChange): b
 
 const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
   [strong, actions].some(names => names === true || names.length > 0)
+
+/** @throws InvariantError `argument` if a read rule would protect nothing, as after its map was renamed. */
+export function checkReadRules(rules: StoreOptions['rules'], { fields }: Plan): void {
+  const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fields.some(({ label }) => label === name))
+  invariant(stray === undefined, 'argument', () => {
+    return `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. Call rulesOf with this schema.`
+  })
+}
 
 /** Why a change is rejected by the application's rule. */
 const forbidden = 'It is forbidden by canApply.'

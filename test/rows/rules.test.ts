@@ -2,6 +2,9 @@
 
 import { addWinsSet, eventual, lwwMap, pnCounter, quorum, session, withInitial } from 'meldkit'
 import { undoOf } from 'meldkit/edit'
+import { rooms } from 'meldkit/rooms'
+import { evolve, removed, renamed } from 'meldkit/schema'
+import { memoryStorage } from 'meldkit/storage/memory'
 import { open, rulesOf } from 'meldkit/store'
 import { assert, describe, expect, test } from 'vitest'
 import { story } from '../outbox/stories'
@@ -255,6 +258,35 @@ describe('a write rule', () => {
 })
 
 const allow = (): boolean => true
+
+describe('after a migration', () => {
+  const read = ({ user, row }) => row.owner === user.id
+
+  test(
+    'a removed map keeps its read rule',
+    story(true, async w => {
+      const next = evolve(schema, { orders: removed() })
+      await w.serve(next, { authorize, rules: rulesOf({ ...next, orders: schema.orders }, { orders: { read } }) })
+      const ann = await w.open(schema, { replica: 'ann', peers: [w.at.line()] })
+      const bob = await w.open(schema, { replica: 'bob', peers: [w.at.line()] })
+      const [line, frames] = [w.at.line(), [] as Uint8Array[]]
+      line.onFrame = frame => frames.push(frame.slice())
+      const newer = await w.open(next, { replica: 'cleo', peers: [line] })
+      await w.reached(ann.orders.change(orders => orders.set('1', order('ann', 'secret tea'))))
+      await w.reached(ann.tags.change(tags => tags.add('hot')))
+      await w.pass(1000)
+      expect([ann, bob].map(({ orders }) => orders.value.size)).toEqual([1, 0])
+      expect([[...newer.tags.value], contains(frames, 'secret tea')]).toEqual([['hot'], false])
+    }),
+  )
+
+  test('a server refuses a read rule under the old name of its map', async () => {
+    const next = evolve(schema, { purchases: renamed('orders') })
+    const message = 'has a read rule for "orders", and the schema has no such map'
+    await expect(open(next, { replica: 'server', members: ['server'], authorize, rules })).rejects.toThrow(message)
+    await expect(rooms(next, { authorize: () => true, rules, storage: () => memoryStorage() })).rejects.toThrow(message)
+  })
+})
 
 test.each([
   [{ set: eventual(addWinsSet()) }, { write: () => true }, 'it is not a map'],
