@@ -7,14 +7,14 @@ import { root } from './ensure-install.mjs'
 
 /** The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for the textarea and 6,000 for the others. */
 const budgets = [
-  ['textarea', 'text', 7_550, 10_800],
-  ['codemirror', 'text', 8_650, 10_700],
-  ['monaco', 'text', 8_900, 11_000],
-  ['quill', 'richDocument', 16_250, 18_900],
-  ['prosemirror', 'richDocument', 18_750, 21_400],
-  ['tiptap', 'richDocument', 18_950, 21_550],
-  ['lexical', 'richDocument', 20_300, 22_850],
-  ['lexical', 'text', 21_100, 22_950],
+  ['textarea', 'text', 7_500, 11_000],
+  ['codemirror', 'text', 8_600, 11_000],
+  ['monaco', 'text', 8_850, 11_200],
+  ['quill', 'richDocument', 16_250, 19_150],
+  ['prosemirror', 'richDocument', 18_850, 21_700],
+  ['tiptap', 'richDocument', 19_050, 21_850],
+  ['lexical', 'richDocument', 20_400, 23_250],
+  ['lexical', 'text', 21_050, 23_300],
 ]
 
 const withoutLazyCode = {

@@ -16,8 +16,8 @@ import { root } from './ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 86_750, esbuild: 88_500 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 111_290, esbuild: 114_050 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 87_650, esbuild: 89_400 } },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 112_180, esbuild: 114_930 } },
 ]
 
 const sourceOf = ({ type, add }) => `

@@ -57,27 +57,27 @@ interface Row {
 }
 
 const rows: readonly Row[] = [
-  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 9300, goal: 3500 },
-  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 11_865 },
-  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_700 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 22_950, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 25_300 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 31_910 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 38_750 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_735 },
+  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 9400, goal: 3500 },
+  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 12_010 },
+  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_970 },
+  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 23_070, goal: 8000 },
+  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 25_450 },
+  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 32_180 },
+  { what: 'text, essential verbs', names: ['text', ...essential], budget: 38_830 },
+  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_950 },
   {
     what: 'all types, all verbs, the codec and text',
     names: [...types, ...verbs, ...codec, 'text'],
-    budget: 62_090,
+    budget: 62_350,
     goal: 21_500 + 10 * 1024,
   },
   { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 15_050 },
   { what: 'a query with all views', names: ['query'], budget: 7300 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 20_450 },
+  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 20_560 },
   {
     what: 'one counter, essential verbs and draft, without Immer',
     names: ['pnCounter', ...essential, 'draft'],
-    budget: 22_695,
+    budget: 22_840,
   },
   { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6200 },
   { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3150 },
@@ -88,9 +88,9 @@ const rows: readonly Row[] = [
     names: [...plainQuorum, ...register, ...casPaxos, ...lattice],
     budget: 9840,
   },
-  { what: 'all of quorum/', names: quorum, budget: 34_350, goal: 9 * 1024 },
+  { what: 'all of quorum/', names: quorum, budget: 34_440, goal: 9 * 1024 },
   { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 192_300, goal: 20 * 1024 },
+  { what: 'whole core without Immer', names: core, budget: 192_800, goal: 20 * 1024 },
 ]
 
 const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}

@@ -39,8 +39,9 @@ export function rowRulesOf(
   const read: RowRules<unknown, RowUser>['read'] = ({ user, key, row }) => {
     recordOwners(history, field, key, row)
     if (mayReadRow(user, field, row)) return true
-    const isRight = rolesOf(history, user.name, now() - 1000).some(role => !mayReadRow(role, field, row))
-    if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs: now() })
+    const atMs = now()
+    const isRight = rolesOf(history, user.name, atMs - 1000).some(role => !mayReadRow(role, field, row))
+    if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs })
     return false
   }
   const write: RowRules<unknown, RowUser>['write'] = ({ key, after }) => {
