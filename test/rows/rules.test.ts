@@ -5,10 +5,10 @@ import { undoOf } from 'meldkit/edit'
 import { rooms } from 'meldkit/rooms'
 import { evolve, removed, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { open, rulesOf } from 'meldkit/store'
+import { open, type RowRead, rulesOf } from 'meldkit/store'
 import { assert, describe, expect, test } from 'vitest'
 import { story } from '../outbox/stories'
-import { authorize, contains, keysOf, rowStory, rules, schema } from './stories'
+import { authorize, contains, keysOf, rowStory, rules, schema, type User } from './stories'
 
 const order = (owner: string, item: string) => ({ owner, item })
 
@@ -260,7 +260,7 @@ describe('a write rule', () => {
 const allow = (): boolean => true
 
 describe('after a migration', () => {
-  const read = ({ user, row }) => row.owner === user.id
+  const read = ({ user, row }: RowRead<{ owner: string }, User>) => row.owner === user.id
 
   test(
     'a removed map keeps its read rule',
