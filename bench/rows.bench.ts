@@ -159,21 +159,24 @@ function changes(count: number): Promise<void> {
     for (let i = 0; i < count; i++) clients.push(await connect(port, `user${i}`, []))
     for (const { store } of clients) await completed(store.orders.rows({}))
     const total = (): number => clients.reduce((sum, { meter }) => sum + meter.bytes, 0)
-    for (const round of ['first', 'second', 'third']) {
-      await sleep(2000)
-      const [before, bytes, reached] = [await cpu(), total(), [] as number[]]
+    const table: Record<string, object> = {}
+    for (let round = 0; round < Math.max(2, 5000 / count); round++) {
+      const [before, bytes, item] = [await cpu(), total(), `round ${round}`]
+      let toOthers = 0
       for (const [i, { store, meter }] of clients.entries()) {
         const [all, own] = [total(), meter.bytes]
-        await write(store, orders => orders.set(`user${i}/0`, { owner: `user${i}`, item: round, cents: 1 }))
+        await write(store, orders => orders.set(`user${i}/0`, { owner: `user${i}`, item, cents: 1 }))
         // A strong subscriber reads its rows again.
-        while (store.orders.rows({}).value.value.get(`user${i}/0`)?.item !== round) await sleep(1)
-        reached.push(total() - all - (meter.bytes - own))
+        while (store.orders.rows({}).value.value.get(`user${i}/0`)?.item !== item) await sleep(1)
+        if (total() - all > meter.bytes - own) toOthers++
       }
-      const [ms, each] = [((await cpu()) - before) / count, (total() - bytes) / count]
-      console.log(
-        `${count} clients, ${round} change of each: ${ms.toFixed(2)} ms of server CPU, ${each.toFixed(0)} B sent, a median of ${median(reached)} B to others`,
-      )
+      table[`${count} clients, changes ${round * count + 1} to ${(round + 1) * count}`] = {
+        'server CPU, ms': Number((((await cpu()) - before) / count).toFixed(2)),
+        'sent, B': Math.round((total() - bytes) / count),
+        'changes during which another client got bytes': toOthers,
+      }
     }
+    console.table(table)
     await Promise.all(clients.map(({ store }) => store.close()))
   })
 }

@@ -62,7 +62,8 @@ test(
         world.ok(server.orders.change(edit => edit.set(owner, { owner, note: 'paid' }))),
       )
       expect([lives[at]!.value.kind, lives[at]!.value.value?.get(owner)?.note]).toEqual(['current', 'paid'])
-      expect(calls.read).toBeLessThanOrEqual(count)
+      // The old and the new row for each client, and the new one again for its owner.
+      expect(calls.read).toBeLessThanOrEqual(2 * count + 1)
       // A quiet subscriber also exchanges heartbeats.
       expect(names.filter(name => traffic(name).received > 8)).toEqual([owner])
     }

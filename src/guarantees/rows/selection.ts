@@ -49,9 +49,10 @@ export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => Sto
   return key => ({ key: key as string, cell: champGet(state, key), row: view.get(key) })
 }
 
-type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
+/** Which rows a selection has. */
+export type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
 
-const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =>
+export const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =>
   row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.(key, row) ?? true)
 
 /** Makes a selection. It scans the map, unless the filter has keys. */

@@ -13,13 +13,14 @@ import { type LiveMessage, watchField } from '../live/part'
 import type { TypedField } from '../membership/field-types'
 import { newAttempt, ownId } from '../membership/operations'
 import type { Rows } from '../rows/patch'
-import { type Selection, type StoredRow, selectionName, storedRows, withChanges } from '../rows/selection'
+import { type Selection, type StoredRow, selectionName, selects, storedRows, withChanges } from '../rows/selection'
 import { hasRows } from '../rows/used-keys'
 import { decoded, isReadable, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
 import { type RegisterValue, selectionsPart } from './register-value'
 import { changedData } from './round'
 import {
+  type Interests,
   isVoter,
   readersOf,
   type SelectedRegister,
@@ -57,8 +58,29 @@ function setRegister(context: SelectionContext, key: string, parts: Partial<Sele
 /** Changes what a client selects. Without `parts`, it forgets the client. */
 export function setSelector(context: SelectionContext, key: string, peer: string, parts?: Partial<Selector>): void {
   const { clients = orderedMap<Selector>() } = context.selected.get(key) ?? {}
-  const next = parts ? clients.with(peer, { ...selectorOf(context, key, peer), ...parts }) : clients.without(peer)
-  setRegister(context, key, { clients: next })
+  const before = selectorOf(context, key, peer)
+  const after = parts && { ...before, ...parts }
+  setRegister(context, key, {
+    clients: after ? clients.with(peer, after) : clients.without(peer),
+    ...(!(after && wantsSame(before, after)) && { interests: undefined }),
+  })
+}
+
+const wantsSame = (a: Selector, b: Selector): boolean =>
+  a.isWatching === b.isWatching &&
+  a.selections.size === b.selections.size &&
+  [...a.selections].every(([name, { reader }]) => b.selections.has(name) && b.selections.get(name)?.reader === reader)
+
+function interestsOf({ clients }: SelectedRegister, fields: Fields, key: string): Interests {
+  const all = [...clients]
+  const watchersOf = (name: string): string[] =>
+    all.flatMap(([peer, { isWatching, selections }]) => (isWatching && !selections.has(name) ? peer : []))
+  return {
+    selections: all.flatMap(([peer, { selections }]) =>
+      [...selections.values()].map(({ field, filter, reader }) => ({ peer, field, filter, reader })),
+    ),
+    watchers: new Map(fields.filter(field => field.key === key).map(({ name }) => [name, watchersOf(name)])),
+  }
 }
 
 /** Returns the declaration of a map whose rows can be selected. */
@@ -114,39 +136,54 @@ export function changedRows({ type }: TypedField, before: Rows, after: Rows): re
   return changes
 }
 
-/**
- * Returns the function that applies the changes of a map to a selection. That returns undefined if the map cannot be
- * decoded.
- */
-function mover(
+/** The changed rows of a map. */
+interface MapChange {
+  readonly field: TypedField
+  readonly rows: readonly StoredRow[]
+  /** The same rows, before and after. A selection that has none of them stays as it is. */
+  readonly versions: readonly StoredRow[]
+}
+
+/** Returns undefined if the map cannot be decoded. */
+function changeOf(
   context: SelectionContext,
   field: TypedField,
   before: RegisterValue,
   after: RegisterValue,
-): (selection: Selection) => Selection | undefined {
-  const versions = versionsKnownTo(context)
-  const rowsIn = (data: RegisterValue): Rows => decoded(field, data, versions)
-  let changes: readonly StoredRow[] | false | undefined
-  return selection => {
-    changes ??= isReadable(field, after, versions) && changedRows(field, rowsIn(before), rowsIn(after))
-    return changes ? withChanges(field.type, selection, changes, context.life) : undefined
-  }
+): MapChange | undefined {
+  const known = versionsKnownTo(context)
+  if (!isReadable(field, after, known)) return undefined
+  const old = decoded(field, before, known)
+  const [rows, oldAt] = [changedRows(field, old, decoded(field, after, known)), storedRows(field.type, old)]
+  return { field, rows, versions: rows.flatMap(row => [row, oldAt(row.key)]) }
 }
 
-/** Moves all selections of a register to another version. That costs one rule call per changed row and selection. */
+/** Moves all selections of a register to another version. That costs two rule calls per changed row and selection. */
 function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
   const register = context.selected.get(key) as SelectedRegister
   const changed = changedData(register.data, data)
-  const maps = changed.flatMap(name => mapNamed(fields, name) ?? [])
-  const movers = new Map(maps.map(field => [field.name, mover(context, field, register.data, data)]))
-  let { clients } = register
-  for (const [peer, client] of changed.length > 0 ? register.clients : []) {
+  if (changed.length === 0) {
+    setRegister(context, key, { data })
+    return
+  }
+  let { clients, interests } = register
+  interests ??= interestsOf(register, fields, key)
+  const { selections: wanted, watchers } = interests
+  const maps = changed.flatMap(name => (wanted.some(({ field }) => field === name) && mapNamed(fields, name)) || [])
+  const changes = new Map(maps.map(field => [field.name, changeOf(context, field, register.data, data)]))
+  const affected = new Set(changed.flatMap(name => watchers.get(name) ?? [...clients.keys()]))
+  for (const [name, change] of changes)
+    for (const each of wanted)
+      if (each.field === name && (change?.versions.some(row => selects(each, row)) ?? true)) affected.add(each.peer)
+  for (const peer of affected) {
+    const client = clients.get(peer) as Selector
     const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
     const names = client.isWatching ? changed.filter(isUnruled) : []
     let selections: Map<string, Selection> | undefined
     for (const [name, selection] of client.selections) {
-      const move = movers.get(selection.field)
-      const next = move ? move(selection) : selection
+      if (!changes.has(selection.field)) continue
+      const change = changes.get(selection.field)
+      const next = change && withChanges(change.field.type, selection, change.rows, context.life)
       if (next === selection) continue
       selections ??= new Map(client.selections)
       if (next === undefined) selections.delete(name)
@@ -154,9 +191,10 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
       names.push(name)
     }
     if (selections !== undefined) clients = clients.with(peer, { ...client, selections })
+    if (selections !== undefined && selections.size < client.selections.size) interests = undefined
     if (names.length > 0) notify(context, key, peer, client, names)
   }
-  setRegister(context, key, { data, clients })
+  setRegister(context, key, { data, clients, interests })
 }
 
 /** Follows what this member has accepted, which is enough for a notice. Returns false if nothing is new. */

@@ -10,7 +10,7 @@ import type { StepContext } from '../../node/part'
 import type { Filter } from '../../node/rows/filter'
 import type { RowReaders } from '../../node/rows/markers'
 import type { WithLive } from '../live/part'
-import type { Selection } from '../rows/selection'
+import type { Selection, Wanted } from '../rows/selection'
 import { type RegisterValue, selectionsPart } from './register-value'
 import type { WithRowGuard } from './row-server'
 import type { WithStrong } from './state'
@@ -40,6 +40,18 @@ export interface Selector {
   readonly hasRead: boolean
 }
 
+/** One selection of a client, without its rows. */
+export interface Interest extends Wanted {
+  readonly peer: string
+}
+
+/** What all clients of a register want, in a form that is quick to scan. */
+export interface Interests {
+  readonly selections: readonly Interest[]
+  /** By field: the clients that watch the register, and have not selected all their rows of that field. */
+  readonly watchers: ReadonlyMap<string, readonly string[]>
+}
+
 /** A register with selections. */
 export interface SelectedRegister {
   /** The version that all its selections are made of. */
@@ -47,6 +59,8 @@ export interface SelectedRegister {
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
   readonly clients: OrderedMap<Selector>
+  /** Made of `clients` when it is needed. */
+  readonly interests?: Interests | undefined
 }
 
 /** What the part adds to the state of a node. */
