@@ -40,6 +40,7 @@ export default {
   treatWarningsAsErrors: true,
   treatValidationWarningsAsErrors: true,
   intentionallyNotExported: [
+    'Conditions',
     'Usable',
     'Types',
     'ArgsOf',

@@ -36,6 +36,7 @@ import { dotsOf, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
 import { limitsFor, refuseForged, submittedEntries } from './incoming'
 import { hasDots, missingAnywhere } from './ledger'
+import { awaitsAuthor } from './lost-rows'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
 import { isDecided } from './pending'
@@ -45,7 +46,7 @@ import { markedDots, markersOf, namesAny } from './rewrites'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
-import { advanced, isIn, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
+import { advanced, isIn, needsLost, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
 import { publishVoids } from './source'
 import type { Checked, Parked, Waiting } from './state'
 
@@ -187,7 +188,7 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
     hasLowered: false,
     isExclusive: isHeld || !hasEqualServers(context, settings),
   }
-  let stop: 'unsettled' | 'missing' | 'holds' | Reason | undefined
+  let stop: 'unsettled' | 'missing' | 'holds' | 'author' | Reason | undefined
   const lengths = runLengths(type, entries)
   let at = 0
   while (at < entries.length && stop === undefined) {
@@ -201,7 +202,8 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
         : acceptRun(judging, made, entries.slice(at, lengths.endOf(at)))
       lengths.accepted(at, at + count)
       at += count
-      if (!made.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
+      if (problem?.reason === needsLost && awaitsAuthor(judging)) stop = 'author'
+      else if (!made.isExclusive && (problem !== undefined || count === 0)) stop = 'holds'
       else if (problem !== undefined) {
         const rejected = entries[at] as Entry
         // A parked removal can still fail. The author's next one must not be rebased to nothing before that is known.
@@ -225,7 +227,7 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
   else if (typeof stop === 'object') {
     setLink(context, from, of, { isBlocked: true, resend: 'asked' })
     post(context, from, { kind: 'drop', of, reason: dropOfAll(judging, made, entries.slice(at)) ?? stop })
-  } else if (stop !== undefined) askAgain(judging)
+  } else if (stop !== undefined && stop !== 'author') askAgain(judging)
   else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
 }
 

@@ -20,6 +20,7 @@ function timerOut(context: StepContext, settings: OutboxSettings, name: TimerNam
   if (name === 'saved') reportSaved(context, settings)
   else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
   else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
+  else if (name === 'authors') settings.deciding().stopAwaitingAuthors(context)
   else if (context.outbox.role === 'follower') arrangeAll(context, settings)
 }
 

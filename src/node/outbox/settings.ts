@@ -94,6 +94,7 @@ export interface Deciding {
   readonly receiveNotice: Step<[notice: Notice]>
   readonly advanceHolds: Step<[of: DataClass], boolean>
   readonly repeatHolds: Step<[]>
+  readonly stopAwaitingAuthors: (context: StepContext) => void
 }
 
 export interface Settling {

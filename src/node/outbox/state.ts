@@ -67,7 +67,7 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly stall: { readonly mark: string; readonly count: number }
 }
 
-export type TimerName = 'submit' | 'saved' | 'stall' | 'role' | 'holds' | 'repairs'
+export type TimerName = 'submit' | 'saved' | 'stall' | 'role' | 'holds' | 'repairs' | 'authors'
 
 export interface ClassOutbox {
   readonly ledger: Ledger
@@ -97,6 +97,8 @@ export interface AmongServers {
   readonly streamed: CausalContext
   /** The dots of the last repair that no other server has delivered in time. */
   readonly overdue: CausalContext
+  /** Until when entries wait for the authors of lost rows, and whose do. */
+  readonly forAuthors?: { readonly untilMs: number; readonly senders: readonly string[] }
 }
 
 /** Entries that wait until all equal servers hold their dots. */
@@ -320,7 +322,7 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
     round: 0,
     hello: undefined,
     awaiting: [],
-    timers: { submit: false, saved: false, stall: false, role: false, holds: false, repairs: false },
+    timers: { submit: false, saved: false, stall: false, role: false, holds: false, repairs: false, authors: false },
     stall: { mark: '', count: 0 },
   }
 })
