@@ -10,7 +10,7 @@ test('a store and its handles are frozen objects with the same properties in eve
     ...['value', 'subscribe', 'transaction', 'update', 'receipt', 'status', 'subscribeStatus', 'synced', 'members'],
     ...['export', 'import', 'offer', 'backup', 'permit', 'close', 'notes', 'rows'],
   ])
-  expect(Object.getOwnPropertyNames(a.rows)).toEqual(['value', 'change', 'subscribe', 'why'])
+  expect(Object.getOwnPropertyNames(a.rows)).toEqual(['value', 'change', 'subscribe', 'why', 'rows'])
   expect([a, a.rows].map(Object.isFrozen)).toEqual([true, true])
   expect(a.rows).toBe(a.rows)
   expect(a.rows.subscribe).toBe(a.rows.subscribe)
