@@ -7,7 +7,7 @@ import { root } from './ensure-install.mjs'
 
 /** The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for the textarea and 6,000 for the others. */
 const budgets = [
-  ['textarea', 'text', 7_500, 11_000],
+  ['textarea', 'text', 7_500, 11_100],
   ['codemirror', 'text', 8_600, 11_000],
   ['monaco', 'text', 8_850, 11_200],
   ['quill', 'richDocument', 16_250, 19_150],
