@@ -11,6 +11,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type RowFilter, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
+import { medians } from './store/figures'
 
 type Order = {
   readonly owner: string
@@ -128,8 +129,6 @@ async function withServer(
   server.disconnect()
 }
 
-const median = (values: number[]): number => Math.round(values.sort((a, b) => a - b)[values.length >> 1] as number)
-
 async function loads(): Promise<void> {
   const table: Record<string, object> = {}
   for (const rows of [2000, 200_000 * scale])
@@ -143,10 +142,8 @@ async function loads(): Promise<void> {
             'server CPU, ms': (await cpu()) - before,
           })
         }
-        const names = Object.keys(runs[0] as object)
-        table[`${filter}, ${rows} rows`] = Object.fromEntries(
-          names.map(name => [name, median(runs.map(run => run[name] as number))]),
-        )
+        const figures = Object.entries(medians(runs)).map(([name, value]) => [name, Math.round(value as number)])
+        table[`${filter}, ${rows} rows`] = Object.fromEntries(figures)
       }
     })
   console.table(table)
