@@ -12,10 +12,13 @@ import {
 } from '../../core/clock/causal-context'
 import type { ReplicaId } from '../../core/clock/replica-id'
 import { emptyReplicaMap, getOf, mapReplicas } from '../../core/clock/replica-map'
+import type { AnyCrdt } from '../../types/contract'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
+import { syncWith } from '../replicated/partial-state'
+import type { SyncState } from '../sync/sync-state'
 import { contactOf, type OfNode, post, setLink, setOutbox, shownOf, startTimer } from './context'
 import { limitError } from './incoming'
 import { commonDots, hasDots } from './ledger'
@@ -102,10 +105,24 @@ export function reportSaved(context: StepContext, settings: OutboxSettings): voi
   setOutbox(context, { awaiting })
 }
 
-/** Schedules the reports if a step has saved more, and a follower waits. */
+/** Sends or schedules the reports if a step has saved more, and a follower waits. */
 export function watchSaved(context: StepContext, settings: OutboxSettings, before: OfNode): void {
-  if (context.outbox.awaiting.length > 0 && classes.some(of => hasSavedMore(context, before, of)))
-    startTimer(context, 'saved', settings.batchMs)
+  if (context.outbox.awaiting.length === 0 || !classes.some(of => hasSavedMore(context, before, of))) return
+  if (canReportAtOnce(context, before)) reportSaved(context, settings)
+  else startTimer(context, 'saved', settings.batchMs)
+}
+
+/** Returns true if a report has nothing to wait for: no other report to gather, and no confirmation to follow. */
+function canReportAtOnce(context: StepContext, before: OfNode): boolean {
+  const { role, awaiting, timers, contacts } = context.outbox
+  const name = awaiting[0] as string
+  if (role !== 'authority' || awaiting.length > 1 || timers.saved || otherVoters(context).length > 0) return false
+  // A patch of rows for this step is made later, from the dots that its follower still awaits.
+  if (contacts !== before.outbox.contacts) return false
+  return classes.every(of => {
+    const isIdle = context[of].disk.writing === undefined && context[of].sync.replica === before[of].sync.replica
+    return isIdle && !(syncWith(context, of, name) as SyncState<AnyCrdt>).isBatching
+  })
 }
 
 function hasSavedMore(now: OfNode, before: OfNode, of: DataClass): boolean {
