@@ -1,6 +1,6 @@
 // What rows cost in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and memory.
 
-import { eventual, lwwMap, pnCounter, text } from 'meldkit'
+import { eventual, lwwMap, pnCounter, strong, text } from 'meldkit'
 import { action, actionsOf, type Connection, callsOf, rulesOf, type Transport } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
@@ -82,6 +82,52 @@ test(
       expect(calls.read).toBeLessThan(2 * 500 + 10)
       expect(clients[to]!.store.orders.value.size).toBe(1)
     }
+  }),
+)
+
+test(
+  'the only client that waits learns of a saved change without a further delay',
+  story(true, async w => {
+    const disk = w.disk()
+    const { client } = await shop(w, { disk })
+    const [{ store, line }] = [await client('ann'), await client('bob')]
+    await w.pass(3000)
+    const outcomes: string[] = []
+    void store.orders
+      .change(orders => orders.set('1', order('ann')))
+      .reached('majority')
+      .then(({ kind }) => outcomes.push(kind))
+    await w.pass(2 * line.latencyMs + disk.delayMs - 1)
+    expect(outcomes).toEqual([])
+    await w.pass(4)
+    expect(outcomes).toEqual(['ok'])
+  }),
+)
+
+test(
+  'a strong change sends its subscribed author a notice, one mark and two answers, and others nothing',
+  story(true, async w => {
+    const schema = { orders: strong(lwwMap<ReturnType<typeof order>>()) }
+    await w.serve(schema, {
+      rules: rulesOf<typeof schema, string>(schema, { orders: { read: ({ user, row }) => row.owner === user } }),
+      authorize: (_, { name }) => ({ user: name, write: true, strong: true }),
+    })
+    const clients = []
+    for (const name of ['ann', 'bob']) {
+      const line = w.at.line()
+      const client = { name, frames: 0, store: await w.open(schema, { replica: name, peers: [line] }) }
+      line.onFrame = () => client.frames++
+      client.store.orders.subscribe(() => {})
+      clients.push(client)
+    }
+    await w.pass(1000)
+    for (const [at, { name, store }] of [...clients, ...clients].entries()) {
+      for (const client of clients) client.frames = 0
+      await w.wait(store.orders.change(orders => orders.set(name, order(name, `item ${at}`))))
+      await w.pass(200)
+      expect(store.orders.value.value?.get(name)?.item).toBe(`item ${at}`)
+    }
+    expect(clients.map(({ frames }) => frames)).toEqual([0, 4])
   }),
 )
 

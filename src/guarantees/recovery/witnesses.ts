@@ -21,8 +21,21 @@ import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecov
 /** The record of a client. It holds a report with only marks. */
 export const witnessedRecord = 'recovery/witnessed'
 
-/** The messages that say nothing about strong or quorum data. All others need a mark, so a new part needs no hook. */
-const unrelated: readonly string[] = ['eventual', 'causal', 'outbox', 'schema', 'members', 'weak', 'age', 'recovery']
+/**
+ * The messages without strong or quorum data. A notice of `live` only causes a read, whose answer has the mark.
+ * All others need a mark, so a new part needs no hook.
+ */
+const unrelated: readonly string[] = [
+  'eventual',
+  'causal',
+  'outbox',
+  'schema',
+  'members',
+  'weak',
+  'age',
+  'recovery',
+  'live',
+]
 
 /** A client's count is believed up to here, so that the member can go on counting. */
 const countMax = 4e15
