@@ -13,7 +13,15 @@ import { type LiveMessage, watchField } from '../live/part'
 import type { TypedField } from '../membership/field-types'
 import { newAttempt, ownId } from '../membership/operations'
 import type { Rows } from '../rows/patch'
-import { type Selection, type StoredRow, selectionName, selects, storedRows, withChanges } from '../rows/selection'
+import {
+  type Selection,
+  type StoredRow,
+  selectionName,
+  selects,
+  storedRows,
+  type Wanted,
+  withChanges,
+} from '../rows/selection'
 import { hasRows } from '../rows/used-keys'
 import { decoded, isReadable, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
@@ -158,7 +166,46 @@ function changeOf(
   return { field, rows, versions: rows.flatMap(row => [row, oldAt(row.key)]) }
 }
 
-/** Moves all selections of a register to another version. That costs two rule calls per changed row and selection. */
+/** The changes of the selected maps, by name. */
+type MapChanges = ReadonlyMap<string, MapChange | undefined>
+
+/** Adds the clients that have selected a changed row. That costs two rule calls per row and selection. */
+function addReaders(peers: Set<string>, { selections }: Interests, name: string, change: MapChange | undefined): void {
+  for (const each of selections) if (each.field === name && (!change || selectsAny(each, change))) peers.add(each.peer)
+}
+
+function selectsAny(wanted: Wanted, { versions }: MapChange): boolean {
+  for (let at = 0; at < versions.length; at++) if (selects(wanted, versions[at] as StoredRow)) return true
+  return false
+}
+
+/** Notifies a client of the changes that it can see, and returns it with its new selections. */
+function updateClient(
+  context: SelectionContext,
+  key: string,
+  peer: string,
+  changed: readonly string[],
+  changes: MapChanges,
+): Selector {
+  const client = selectorOf(context, key, peer)
+  const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
+  const names = client.isWatching ? changed.filter(isUnruled) : []
+  let selections: Map<string, Selection> | undefined
+  for (const [name, selection] of client.selections) {
+    if (!changes.has(selection.field)) continue
+    const change = changes.get(selection.field)
+    const next = change && withChanges(change.field.type, selection, change.rows, context.life)
+    if (next === selection) continue
+    selections ??= new Map(client.selections)
+    if (next === undefined) selections.delete(name)
+    else selections.set(name, next)
+    names.push(name)
+  }
+  if (names.length > 0) notify(context, key, peer, client, names)
+  return selections ? { ...client, selections } : client
+}
+
+/** Moves all selections of a register to another version. */
 function moveTo(context: SelectionContext, fields: Fields, key: string, data: RegisterValue): void {
   const register = context.selected.get(key) as SelectedRegister
   const changed = changedData(register.data, data)
@@ -172,27 +219,12 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
   const maps = changed.flatMap(name => (wanted.some(({ field }) => field === name) && mapNamed(fields, name)) || [])
   const changes = new Map(maps.map(field => [field.name, changeOf(context, field, register.data, data)]))
   const affected = new Set(changed.flatMap(name => watchers.get(name) ?? [...clients.keys()]))
-  for (const [name, change] of changes)
-    for (const each of wanted)
-      if (each.field === name && (change?.versions.some(row => selects(each, row)) ?? true)) affected.add(each.peer)
+  for (const [name, change] of changes) addReaders(affected, interests, name, change)
   for (const peer of affected) {
-    const client = clients.get(peer) as Selector
-    const isUnruled = (name: string): boolean => !client.selections.has(name) && !readersOf(context, peer)?.has(name)
-    const names = client.isWatching ? changed.filter(isUnruled) : []
-    let selections: Map<string, Selection> | undefined
-    for (const [name, selection] of client.selections) {
-      if (!changes.has(selection.field)) continue
-      const change = changes.get(selection.field)
-      const next = change && withChanges(change.field.type, selection, change.rows, context.life)
-      if (next === selection) continue
-      selections ??= new Map(client.selections)
-      if (next === undefined) selections.delete(name)
-      else selections.set(name, next)
-      names.push(name)
-    }
-    if (selections !== undefined) clients = clients.with(peer, { ...client, selections })
-    if (selections !== undefined && selections.size < client.selections.size) interests = undefined
-    if (names.length > 0) notify(context, key, peer, client, names)
+    const before = clients.get(peer) as Selector
+    const after = updateClient(context, key, peer, changed, changes)
+    if (after !== before) clients = clients.with(peer, after)
+    if (after.selections.size < before.selections.size) interests = undefined
   }
   setRegister(context, key, { data, clients, interests })
 }
