@@ -134,5 +134,7 @@ export function keysChangedIn(
   before: NodeState,
   after: NodeState | StepContext,
 ): readonly string[] {
-  return parts.flatMap(part => part.changedKeys?.(before, after) ?? [])
+  let keys: readonly string[] = []
+  for (const part of parts) if (part.changedKeys) keys = keys.concat(part.changedKeys(before, after))
+  return keys
 }

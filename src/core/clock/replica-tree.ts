@@ -240,9 +240,12 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
   })
 }
 
-/** The nodes, those of a height as their kids. */
+/** Replaces the nodes of one height with their children. */
 function opened<Value>(nodes: readonly Node<Value>[], height: number): readonly Node<Value>[] {
-  return nodes.flatMap(node => (node.kids !== undefined && node.height === height ? node.kids : [node]))
+  const all: Node<Value>[] = []
+  // `flatMap` is several times slower, and a server runs this for each change.
+  for (const node of nodes) all.push(...(node.kids && node.height === height ? node.kids : [node]))
+  return all
 }
 
 /** All entries of some nodes. O(w). */

@@ -138,9 +138,10 @@ function readAboutRows(from: BlobReader, name: AskName): StrongMessage {
   const ids = () => head.list(i => (i < 16 * namesMax ? head.uint() : head.refuse('fewer versions', i, 'limit')))
   switch (kind) {
     case 'rows ask':
-      return { ...about, kind, ...readRowsAsk(from) }
+      // A literal that starts with a spread would give each message a hidden class of its own.
+      return { kind, ...about, ...readRowsAsk(from) }
     case 'rows answer':
-      return { ...about, kind, place: head.uint(), version: head.uint(), verdict: readVerdict(from) }
+      return { kind, ...about, place: head.uint(), version: head.uint(), verdict: readVerdict(from) }
     case 'short prepare':
       return { ...about, kind, epoch: head.uint(), ballot: ballot(), holds: { accepted: ballot(), ids: ids() } }
     case 'short promise':

@@ -65,7 +65,7 @@ export function withinBytes(
 export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasRow[] {
   // Older rows have been trimmed before, and are too many to look at again.
   if (rows.length > 2 * recentMax)
-    return [...rows.slice(0, -2 * recentMax), ...trimRows(rows.slice(-2 * recentMax), value)]
+    return rows.slice(0, -2 * recentMax).concat(trimRows(rows.slice(-2 * recentMax), value))
   return withinBytes(rows, resultBytesMax, ({ place, result }) => {
     if (place + 1 !== rows.at(-1)?.place) return false
     const valueBytes = bytesOfAll(value as RegisterValue | undefined)

@@ -57,7 +57,13 @@ export function rowsOfWriters({ rows }: State, requests: readonly RowRequest[]):
   const writers = new Set(
     requests.flatMap(({ name, write }) => (write ? [operationIdParts(name.operation).replica] : [])),
   )
-  return new Map(writers.size === 0 ? [] : rows.filter(row => writers.has(row.writer)).map(row => [row.writer, row]))
+  const found = new Map<string, CasRow>()
+  // Backwards, because a round has just appended the operations that its answers need.
+  for (let at = rows.length - 1; at >= 0 && found.size < writers.size; at--) {
+    const row = rows[at] as CasRow
+    if (writers.has(row.writer)) found.set(row.writer, row)
+  }
+  return found
 }
 
 /** Returns the state after all writes that apply. It copies the recorded operations once, and not for each write. */
@@ -74,7 +80,7 @@ export function applyBatch(served: Served, requests: readonly RowRequest[], foun
   if (state === found) return found
   const added = [...known.values()].filter(({ place }) => place > found.places).sort((a, b) => a.place - b.place)
   const writers = new Set(added.map(({ writer }) => writer))
-  const rows = [...found.rows.filter(({ writer }) => !writers.has(writer)), ...added]
+  const rows = found.rows.filter(({ writer }) => !writers.has(writer)).concat(added)
   const dropped = rows.splice(0, rows.length - writersMax).at(-1)?.place ?? found.dropped
   return { ...state, dropped, rows: trimRows(rows, state.value) }
 }

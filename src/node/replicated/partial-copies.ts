@@ -116,7 +116,7 @@ function partOf(
 /** Passes an event to the machine of a copy. The copy ends with its last peer. */
 export function tellCopy(context: StepContext, copy: PartialCopy, told: Told): void {
   const { of, number, machine } = copy
-  const step = machine.step(copy.sync, { ...told, ...context.moment } as SyncEvent<AnyCrdt>)
+  const step = machine.step(copy.sync, Object.assign({}, told, context.moment) as SyncEvent<AnyCrdt>)
   const peers = told.kind === 'disconnected' ? new Set([...copy.peers].filter(name => name !== told.peer)) : copy.peers
   const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
   if (peers.size === 0) copies.delete(number)

@@ -95,7 +95,8 @@ export function holderOf(peer: string, { map, canRead }: Reader, filters: Filter
 
 /** Returns true if a follower holds one of the changed rows, before or after its change. */
 export function holdsAny({ selection, canRead }: Holder, { rows }: Difference): boolean {
-  for (const { 0: key, 1: row } of rows) {
+  for (let at = 0; at < rows.length; at++) {
+    const { 0: key, 1: row } = rows[at] as Entry
     const isSelected = selection === undefined || fitsRow(selection, key, row)
     if (isSelected && (canRead === undefined || (row !== undefined && canRead(key, row)))) return true
   }
