@@ -9,8 +9,7 @@ import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type RowFilter, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
-import { webSocket } from 'meldkit/transport/websocket'
-import { WebSocket } from 'ws'
+import { type Meter, meteredSocket } from './metered-socket'
 import { medians } from './store/figures'
 
 type Order = {
@@ -62,23 +61,14 @@ async function serve(rows: number): Promise<void> {
         orders.set(keyOf(i), { owner: ownerOf(i), item: `Ticket ${i}`, cents: i })
     })
   }
-  process.on('message', () => process.send?.(cpuMs()))
+  process.on('message', () => process.send?.({ cpuMs: cpuMs(), busyMs: performance.eventLoopUtilization().active }))
   process.once('disconnect', () => process.exit())
   process.send?.(server.address()?.port)
 }
 
 async function connect(port: number, credentials: string, onDemand: string[]) {
-  const meter = { bytes: 0 }
-  class Metered extends WebSocket {
-    constructor(...args: ConstructorParameters<typeof WebSocket>) {
-      super(...args)
-      this.on('message', (data: ArrayBuffer) => {
-        meter.bytes += data.byteLength
-      })
-    }
-  }
-  const peers = [webSocket(`ws://127.0.0.1:${port}/shop`, { WebSocket: Metered as never })]
-  return { store: await open(schema, { peers, credentials, onDemand, storage: memoryStorage() }), meter }
+  const { transport, meter } = meteredSocket(`ws://127.0.0.1:${port}/shop`)
+  return { store: await open(schema, { peers: [transport], credentials, onDemand, storage: memoryStorage() }), meter }
 }
 
 const filters: Record<string, RowFilter<Order>> = {
@@ -107,7 +97,7 @@ async function load(port: number, filter: string): Promise<void> {
   await completed(rows)
   const [ms, used] = [performance.now() - start, cpuMs() - cpu]
   if (rows.value.value.size !== 100) throw new Error('The client lacks rows.')
-  process.send?.({ 'received, B': meter.bytes, ms, 'client CPU, ms': used, 'heap, KB': (heapBytes() - heap) / 1000 })
+  process.send?.({ 'received, B': meter.received, ms, 'client CPU, ms': used, 'heap, KB': (heapBytes() - heap) / 1000 })
   await store.close()
   process.disconnect?.()
 }
@@ -117,13 +107,16 @@ const start = (...all: unknown[]): ChildProcess =>
   fork(file, all.map(String), { execArgv: ['--expose-gc', '--max-old-space-size=8192'] })
 const answerOf = async <Answer>(child: ChildProcess): Promise<Answer> => (await once(child, 'message'))[0]
 
+/** The CPU time of all threads, which includes V8's compiler, and the time that the event loop was busy. */
+type Usage = { readonly cpuMs: number; readonly busyMs: number }
+
 async function withServer(
   rows: number,
-  run: (port: number, cpu: () => Promise<number>) => Promise<void>,
+  run: (port: number, usage: () => Promise<Usage>) => Promise<void>,
 ): Promise<void> {
   const server = start('serve', rows)
   await run(await answerOf(server), () => {
-    server.send('cpu')
+    server.send('usage')
     return answerOf(server)
   })
   server.disconnect()
@@ -132,14 +125,14 @@ async function withServer(
 async function loads(): Promise<void> {
   const table: Record<string, object> = {}
   for (const rows of [2000, 200_000 * scale])
-    await withServer(rows, async (port, cpu) => {
+    await withServer(rows, async (port, usage) => {
       for (const filter of Object.keys(filters)) {
         const runs: Record<string, number>[] = []
         for (let round = 0; round < 5; round++) {
-          const before = await cpu()
+          const before = await usage()
           runs.push({
             ...(await answerOf<object>(start('load', port, filter))),
-            'server CPU, ms': (await cpu()) - before,
+            'server CPU, ms': (await usage()).cpuMs - before.cpuMs,
           })
         }
         const figures = Object.entries(medians(runs)).map(([name, value]) => [name, Math.round(value as number)])
@@ -149,28 +142,36 @@ async function loads(): Promise<void> {
   console.table(table)
 }
 
+/** Idle connections exchange heartbeats whether or not anything changes. */
+const dataBytes = ({ received, heartbeats }: Meter): number => received - heartbeats
+
 /** The clients take turns, and each waits for its verdict, so the server cannot batch their changes. */
 function changes(count: number): Promise<void> {
-  return withServer(100 * count, async (port, cpu) => {
+  return withServer(100 * count, async (port, usage) => {
     const clients: Awaited<ReturnType<typeof connect>>[] = []
     for (let i = 0; i < count; i++) clients.push(await connect(port, `user${i}`, []))
     for (const { store } of clients) await completed(store.orders.rows({}))
-    const total = (): number => clients.reduce((sum, { meter }) => sum + meter.bytes, 0)
+    // The last frames of the handshakes would otherwise count as caused by the first change.
+    await sleep(500)
+    const total = (): number => clients.reduce((sum, { meter }) => sum + dataBytes(meter), 0)
     const table: Record<string, object> = {}
     for (let round = 0; round < Math.max(2, 5000 / count); round++) {
-      const [before, bytes, item] = [await cpu(), total(), `round ${round}`]
+      const [before, bytes, item] = [await usage(), total(), `round ${round}`]
       let toOthers = 0
       for (const [i, { store, meter }] of clients.entries()) {
-        const [all, own] = [total(), meter.bytes]
+        const [all, own] = [total(), dataBytes(meter)]
         await write(store, orders => orders.set(`user${i}/0`, { owner: `user${i}`, item, cents: 1 }))
         // A strong subscriber reads its rows again.
         while (store.orders.rows({}).value.value.get(`user${i}/0`)?.item !== item) await sleep(1)
-        if (total() - all > meter.bytes - own) toOthers++
+        if (total() - all > dataBytes(meter) - own) toOthers++
       }
+      const after = await usage()
+      const perChange = (name: keyof Usage): number => Number(((after[name] - before[name]) / count).toFixed(2))
       table[`${count} clients, changes ${round * count + 1} to ${(round + 1) * count}`] = {
-        'server CPU, ms': Number((((await cpu()) - before) / count).toFixed(2)),
+        'server CPU, ms': perChange('cpuMs'),
+        'event loop, ms': perChange('busyMs'),
         'sent, B': Math.round((total() - bytes) / count),
-        'changes during which another client got bytes': toOthers,
+        'changes during which another client got data': toOthers,
       }
     }
     console.table(table)

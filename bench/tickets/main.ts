@@ -12,10 +12,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { callsOf, open } from 'meldkit/store'
-import { webSocket } from 'meldkit/transport/websocket'
 import pg from 'pg'
-import { WebSocket } from 'ws'
 import { startPostgres } from '../../scripts/servers/postgres'
+import { meteredSocket } from '../metered-socket'
 import { median } from '../store/figures'
 import { writePage } from '../store/pages'
 import { runLine } from '../store/run-line'
@@ -49,20 +48,8 @@ async function startServer(setup: Omit<Setup, 'room' | 'folder'>) {
 }
 
 async function openClient(url: string) {
-  const meter = { bytes: 0 }
-  class Metered extends WebSocket {
-    constructor(...args: ConstructorParameters<typeof WebSocket>) {
-      super(...args)
-      this.on('message', (data: ArrayBuffer) => {
-        meter.bytes += data.byteLength
-      })
-    }
-    override send(data: Uint8Array): void {
-      meter.bytes += data.length
-      super.send(data)
-    }
-  }
-  const store = await open(schema, { peers: [webSocket(url, { WebSocket: Metered as never })] })
+  const { transport, meter } = meteredSocket(url)
+  const store = await open(schema, { peers: [transport] })
   await store.synced({ deadline })
   const calls = callsOf<typeof actions>(store)
   async function buy(how: How, seat: string): Promise<void> {
@@ -93,7 +80,7 @@ async function oneSale(how: How, sold: number, sales: number): Promise<readonly 
   await seen(sold)
   const loadMs = performance.now() - startMs
   const before = await server.usage()
-  buyer.meter.bytes = viewer.meter.bytes = 0
+  for (const { meter } of [buyer, viewer]) meter.sent = meter.received = 0
   const times: number[] = []
   const timed = async (seat: string): Promise<void> => {
     const fromMs = performance.now()
@@ -106,7 +93,8 @@ async function oneSale(how: How, sold: number, sales: number): Promise<readonly 
     await seen(sold + i + 1)
   }
   const after = await server.usage()
-  const bytes = [buyer.meter.bytes, viewer.meter.bytes, after.diskBytes - before.diskBytes].map(all => all / counted)
+  const traffic = [buyer, viewer].map(({ meter }) => meter.sent + meter.received)
+  const bytes = [...traffic, after.diskBytes - before.diskBytes].map(all => all / counted)
   for (let i = 0; i < sales; i++) await timed(`timed ${i}`)
   await Promise.all([buyer.store.close(), viewer.store.close()])
   await server.stop()
