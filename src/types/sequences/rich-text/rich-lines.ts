@@ -35,7 +35,9 @@ function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
     const [text] = state
     if (end > 0) {
       const isWhole = isLineStart(text, at)
-      const after = edges.shift()
+      const edge = edges.shift()
+      // An edge may also lie before a visible character. Inserting behind that one would shift the deletions below.
+      const after = edge && indexBeside(text, edge, true) === at ? edge : undefined
       const lines = (isWhole ? ' ' : '') + inserted.slice(0, end).replaceAll('\n', '\n ')
       if (after || isWhole) insertAfter(edit, after ?? (at > 0 ? dotAtIndex(text, at - 1) : undefined), lines)
       else edit.insert(at, lines)
