@@ -10,8 +10,9 @@ const inFolder = (folder, ...lines) => lines.flatMap(line => line.split(' ')).ma
 /** The starts of paths below src/, each next to those with similar code. The longest match counts, and `*` is the rest of a folder. */
 const order = [
   ...inFolder('types/sequences/', 'span-tree run-index'),
-  ...inFolder('core/', 'collections/ clock/ codec/ codec/size-writer codec/hash-writer codec/byte-writer codec/value'),
-  ...['types/', 'replica/'],
+  ...['core/collections/', 'clocks/'],
+  ...inFolder('codec/', '* size-writer hash-writer byte-writer value'),
+  ...['types/', 'replica/', 'views/'],
   ...inFolder(
     'types/sequences/',
     'columns deletion-columns read-tree write read revival-codec * compact history drop state join pending since',
@@ -20,8 +21,11 @@ const order = [
   ...['node/sync/', 'node/wire/'],
   ...inFolder('node/outbox/', 'message-codec entry contacts queries state context shown stall records *'),
   ...inFolder('node/outbox/', 'submit receive part takeover transfer'),
-  ...['node/replicated/', 'node/', 'guarantees/'],
-  ...inFolder('store/', 'report receipts verbs exported make- * connections/ supervisor connections/link'),
+  ...['node/replicated/', 'node/', 'schema/', 'guarantees/'],
+  ...inFolder(
+    'store/',
+    'status/report receipts verbs persistence/exported make- * connections/ supervisor connections/link',
+  ),
 ].map(start => start.replace('*', ''))
 
 const rankOf = ({ source }) =>

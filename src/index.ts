@@ -4,6 +4,12 @@
  * @packageDocumentation
  */
 
+export { versionOf } from './clocks/checked/causal-context'
+export { type ReplicaId, replicaId } from './clocks/replica-id'
+export type { VersionVector } from './clocks/version-vector'
+export { type DecodeCode, DecodeError } from './codec/decode-error'
+export type { Limits } from './codec/format'
+export type { Json } from './codec/value'
 export { type Duration, duration } from './core/base/duration'
 export { type InvariantCode, InvariantError } from './core/base/error'
 export { type OperationId, operationId, operationIdParts, parseOperationId } from './core/base/operation-id'
@@ -18,41 +24,15 @@ export {
   type Unknown,
   unknown,
 } from './core/base/outcome'
-export { versionOf } from './core/clock/checked/causal-context'
-export { type ReplicaId, replicaId } from './core/clock/replica-id'
-export type { VersionVector } from './core/clock/version-vector'
-export { type DecodeCode, DecodeError } from './core/codec/decode-error'
-export type { Limits } from './core/codec/format'
-export type { Json } from './core/codec/value'
 export type { Scalar } from './core/collections/key'
 export { assume } from './development/weaker-reads'
-export { type Bounded, type BoundedOptions, bounded } from './guarantees/bounded/declaration'
-export type { Guarantee, Guaranteed } from './guarantees/catalog'
-export { type Causal, causal } from './guarantees/causal/declaration'
-export { type Eventual, eventual } from './guarantees/eventual/declaration'
-export type { Unreachable } from './guarantees/facts'
-export {
-  type Quorum,
-  type QuorumOptions,
-  type QuorumRepair,
-  type QuorumSize,
-  quorum,
-} from './guarantees/quorum/declaration'
-export { quorumLevel } from './guarantees/quorum/level'
 export {
   isReached,
   type ReceiptLevel,
   type ReceiptState,
   receiptOf,
   type SavedKnowledge,
-} from './guarantees/receipt-level'
-export type { Assumed, ReadUnder, Schema, Sure, Weaker } from './guarantees/schema'
-export { type Session, session } from './guarantees/session/declaration'
-export { joinTokens, type SessionToken, sessionToken } from './guarantees/session/token'
-export { type Strong, type StrongOptions, strong } from './guarantees/strong/declaration'
-export { type Weak, type WeakOptions, type WeakType, weak } from './guarantees/weak/declaration'
-// Initial content.
-export { withInitial } from './initial/with-initial'
+} from './node/replicated/receipt-level'
 export type { Brief } from './node/sync/brief'
 export { sync } from './node/sync/full-sync'
 export type { Barred, Copied, Rejected, Rejection, Span } from './node/sync/rejection'
@@ -95,15 +75,26 @@ export { type Delta, emptyDelta, type Replica } from './replica/replica'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
 export { redo, type Undone, undo } from './replica/undo'
 export { branch, change, diff, type EncodeOptions, encode, merge, replica, why } from './replica/verbs'
-export { count, type Fold, fold, sum } from './replica/views/fold'
-export { groupBy } from './replica/views/group-by'
-export type { Entries } from './replica/views/incremental'
-export { join } from './replica/views/join'
-export { filter, mapValues } from './replica/views/map-values'
-export { type Query, query } from './replica/views/query'
-export type { Rank } from './replica/views/sort-by'
-export { type Sorted, type SortOptions, sortBy } from './replica/views/sort-by'
-export { derive, select, view } from './replica/views/view'
+export type { Guarantee, Guaranteed } from './schema/catalog'
+export type { Unreachable } from './schema/facts'
+export { type Bounded, type BoundedOptions, bounded } from './schema/fields/bounded'
+export { type Causal, causal } from './schema/fields/causal'
+export { type Eventual, eventual } from './schema/fields/eventual'
+export {
+  type Quorum,
+  type QuorumOptions,
+  type QuorumRepair,
+  type QuorumSize,
+  quorum,
+} from './schema/fields/quorum'
+export { quorumLevel } from './schema/fields/quorum-level'
+export { type Session, session } from './schema/fields/session'
+export { joinTokens, type SessionToken, sessionToken } from './schema/fields/session-token'
+export { type Strong, type StrongOptions, strong } from './schema/fields/strong'
+export { type Weak, type WeakOptions, type WeakType, weak } from './schema/fields/weak'
+// Initial content.
+export { withInitial } from './schema/initial/with-initial'
+export type { Assumed, ReadUnder, Schema, Sure, Weaker } from './schema/schema'
 export { type AddWinsSet, type AddWinsSetEdit, addWinsSet } from './types/add-wins-set'
 export {
   type BoundedCounter,
@@ -163,11 +154,20 @@ export {
   struct,
 } from './types/struct'
 export { type Upcast, upcast } from './types/upcast'
+export { count, type Fold, fold, sum } from './views/fold'
+export { groupBy } from './views/group-by'
+export type { Entries } from './views/incremental'
+export { join } from './views/join'
+export { filter, mapValues } from './views/map-values'
+export { type Query, query } from './views/query'
+export type { Rank } from './views/sort-by'
+export { type Sorted, type SortOptions, sortBy } from './views/sort-by'
+export { derive, select, view } from './views/view'
 
 // Migrations. `meldkit/schema` has all steps.
 
-export { evolve } from './migrate/evolve'
-export { added, mapped, removed, renamed } from './migrate/steps'
+export { evolve } from './schema/migrate/evolve'
+export { added, mapped, removed, renamed } from './schema/migrate/steps'
 
 // Names with an entry point of their own. The build puts the mark on each of them, where editors see it.
 

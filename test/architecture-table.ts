@@ -15,8 +15,8 @@ export interface Folder {
   readonly classes?: readonly string[]
 }
 
-const toClock = ['core/base', 'core/collections', 'core/clock']
-const toCodec = [...toClock, 'core/codec']
+const toClock = ['core/base', 'core/collections', 'clocks']
+const toCodec = [...toClock, 'codec']
 const toContract = [...toCodec, 'types/contract']
 const toDeclarations = [
   ...toCodec,
@@ -24,10 +24,10 @@ const toDeclarations = [
   'types/sequences',
   'types/versions',
   'replica',
-  'replica/views',
+  'views',
   'quorum',
   'node/sync',
-  'declarations',
+  'schema',
 ]
 const toGuarantees = [...toDeclarations, 'node', 'guarantees']
 const toLab = [...toGuarantees, 'store', 'lab/check', 'lab/simulate']
@@ -35,8 +35,8 @@ const toLab = [...toGuarantees, 'store', 'lab/check', 'lab/simulate']
 export const folders: Readonly<Record<string, Folder>> = {
   'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [], classes: ['attached'] },
   'core/collections': { holds: 'persistent map, measured tree, shared log', mayImport: ['core/base'] },
-  'core/clock': { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
-  'core/codec': { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
+  clocks: { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
+  codec: { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
   development: { holds: 'warnings during development', mayImport: [], impure: true },
   types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec, classes: ['view-source'] },
   'types/sequences': {
@@ -73,7 +73,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     packages: { immer: 'replica/draft' },
     classes: ['draft-keyed'],
   },
-  'replica/views': {
+  views: {
     holds: 'views, selections, derived data',
     mayImport: ['core/base', 'core/collections', 'types/contract', 'types/champ-view', 'replica'],
   },
@@ -92,15 +92,14 @@ export const folders: Readonly<Record<string, Folder>> = {
       'replica',
     ],
   },
-  declarations: {
+  schema: {
     holds: 'what a schema is made of',
-    also: /^guarantees\/(catalog|facts|schema|receipt-level|[^/]+\/(declaration|token|level))$/,
     mayImport: toDeclarations,
   },
-  initial: { holds: 'the initial content of fields', mayImport: toDeclarations },
-  migrate: { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
-  rows: { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'initial'] },
-  planner: { holds: 'predictions and advice', mayImport: toDeclarations },
+  'schema/initial': { holds: 'the initial content of fields', mayImport: toDeclarations },
+  'schema/migrate': { holds: 'migrations, as lenses over stored data', mayImport: toDeclarations },
+  'schema/rows': { holds: 'writing and ordering the rows of a map', mayImport: [...toDeclarations, 'schema/initial'] },
+  'guarantees/planner': { holds: 'predictions and advice', mayImport: toDeclarations },
   node: {
     holds: 'the kernel, replicated data, the wire format',
     mayImport: toDeclarations,
@@ -166,7 +165,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     },
     impure: true,
   },
-  document: {
+  'edit/document': {
     holds: 'documents without an editor: blocks, conversions and the import from Yjs',
     mayImport: [
       ...toGuarantees,
@@ -175,10 +174,10 @@ export const folders: Readonly<Record<string, Folder>> = {
       ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`),
     ],
     packages: {
-      'markdown-it': 'document',
-      parse5: 'document/html-read',
-      'prosemirror-model': 'document/prosemirror',
-      yjs: 'document',
+      'markdown-it': 'edit/document',
+      parse5: 'edit/document/html-read',
+      'prosemirror-model': 'edit/document/prosemirror',
+      yjs: 'edit/document',
     },
   },
   rooms: {
@@ -187,47 +186,54 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
-  testing: {
+  'rooms/testing': {
     holds: 'a server of rooms with its clients, network and clock, for the tests of applications',
     mayImport: [...toGuarantees, 'store', 'rooms', 'adapters/transport', 'adapters/storage/memory'],
     impure: true,
   },
-  'room-client': {
+  'rooms/client': {
     holds: 'a client for many rooms',
     mayImport: [...toGuarantees, 'store', 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
     impure: true,
   },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
-    mayImport: ['core/base', 'core/codec/value', 'store/status', 'store/watchers', 'room-client/types'],
+    mayImport: ['core/base', 'codec/value', 'store/status/status', 'store/watchers', 'rooms/client/types'],
     packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
   },
-  react: {
+  'frameworks/react': {
     holds: 'hooks',
-    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks', 'room-client/types'],
-    packages: { react: 'react' },
+    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks', 'rooms/client/types'],
+    packages: { react: 'frameworks/react' },
     impure: true,
   },
-  telemetry: {
+  'store/telemetry': {
     holds: 'metrics and traces of stores',
-    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status'],
-    packages: { '@opentelemetry/api': 'telemetry' },
+    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status/status'],
+    packages: { '@opentelemetry/api': 'store/telemetry' },
     impure: true,
   },
   'lab/check': { holds: 'history checkers and models', mayImport: toCodec },
   'lab/simulate': { holds: 'the deterministic world', mayImport: [...toDeclarations, 'lab/check'] },
   'lab/laws': { holds: 'laws and their runners', mayImport: toLab, packages: { 'fast-check': 'lab/laws' } },
-  'lab/cli': { holds: 'the command line', mayImport: [...toLab, 'lab/laws', 'planner'], impure: true },
+  'lab/cli': { holds: 'the command line', mayImport: [...toLab, 'lab/laws', 'guarantees/planner'], impure: true },
 }
 
 /** The entry files, the only ones that re-export: what each may import. */
 export const entries: Readonly<Record<string, readonly string[]>> = {
-  'index.ts': [...toDeclarations, 'development', 'entries', 'initial', 'migrate'],
+  'index.ts': [
+    ...toDeclarations,
+    'development',
+    'entries',
+    'node/replicated/receipt-level',
+    'schema/initial',
+    'schema/migrate',
+  ],
   'entries/clocks.ts': toClock,
   'entries/collections.ts': ['core/collections'],
-  'entries/planner.ts': [...toDeclarations, 'planner'],
-  'entries/quorum.ts': ['core/base', 'core/clock/dotted-values', 'quorum', 'quorum/kv', 'quorum/kv/shell'],
-  'entries/schema.ts': [...toDeclarations, 'migrate', 'initial'],
+  'entries/planner.ts': [...toDeclarations, 'guarantees/planner'],
+  'entries/quorum.ts': ['core/base', 'clocks/dotted-values', 'quorum', 'quorum/kv', 'quorum/kv/shell'],
+  'entries/schema.ts': [...toDeclarations, 'schema/migrate', 'schema/initial'],
   'entries/types.ts': toDeclarations,
   ...Object.fromEntries(
     [
@@ -235,13 +241,13 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
       'lab/check',
       'lab/laws',
       'lab/simulate',
-      'react',
-      'room-client',
+      'frameworks/react',
+      'rooms/client',
       'rooms',
-      'rows',
+      'schema/rows',
       'store',
-      'telemetry',
-      'testing',
+      'store/telemetry',
+      'rooms/testing',
     ].map(name => [`${name}/index.ts`, folders[name]?.mayImport ?? []]),
   ),
 }

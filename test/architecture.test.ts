@@ -41,19 +41,19 @@ describe('the rules can fail', () => {
   const form = (path: string, text: string) => formProblems(source(path, text), table).length
 
   test.each([
-    ['a folder below', 'core/base/a.ts', "import { b } from '../clock/dot'"],
-    ['a type from a folder below', 'core/base/a.ts', "import type { B } from '../clock/dot'"],
-    ['an inline type import', 'core/base/a.ts', "type B = import('../clock/dot').Dot"],
-    ['a dynamic import', 'core/base/a.ts', "void import('../clock/dot')"],
-    ['a re-export', 'core/base/a.ts', "export { b } from '../clock/dot'"],
+    ['a folder below', 'core/base/a.ts', "import { b } from '../../clocks/dot'"],
+    ['a type from a folder below', 'core/base/a.ts', "import type { B } from '../../clocks/dot'"],
+    ['an inline type import', 'core/base/a.ts', "type B = import('../../clocks/dot').Dot"],
+    ['a dynamic import', 'core/base/a.ts', "void import('../../clocks/dot')"],
+    ['a re-export', 'core/base/a.ts', "export { b } from '../../clocks/dot'"],
     ['more of types than its contract', 'replica/a.ts', "import { struct } from '../types/struct'"],
-    ['a package', 'core/clock/a.ts', "import fc from 'fast-check'"],
+    ['a package', 'clocks/a.ts', "import fc from 'fast-check'"],
     ['a package from another file than the one that may', 'replica/a.ts', "import { produce } from 'immer'"],
-    ['Node', 'core/clock/a.ts', "import { readFileSync } from 'node:fs'"],
-    ['the entry file', 'core/clock/a.ts', "import { dot } from '../../index'"],
+    ['Node', 'clocks/a.ts', "import { readFileSync } from 'node:fs'"],
+    ['the entry file', 'clocks/a.ts', "import { dot } from '../index'"],
     ['a part from the kernel', 'node/a.ts', "import { b } from '../guarantees/weak/part'"],
     ['a handle from a part', 'guarantees/weak/part.ts', "import { b } from './handle'"],
-    ['a part from a declaration', 'guarantees/weak/declaration.ts', "import { b } from './part'"],
+    ['a part from a declaration', 'schema/fields/weak.ts', "import { b } from '../../guarantees/weak/part'"],
     ['an unknown folder', 'misc/a.ts', ''],
     ['a file at the top that is no entry', 'other.ts', ''],
   ])('importing: %s', (_, path, text) => {
@@ -61,11 +61,11 @@ describe('the rules can fail', () => {
   })
 
   test('what the table allows passes', () => {
-    expect(imports('core/clock/a.ts', "import { b } from '../base/b'; import { c } from './c'")).toBe(0)
+    expect(imports('clocks/a.ts', "import { b } from '../core/base/b'; import { c } from './c'")).toBe(0)
     expect(imports('replica/a.ts', "import type { Crdt } from '../types/contract'")).toBe(0)
     expect(imports('lab/laws/a.ts', "import fc from 'fast-check'")).toBe(0)
     expect(imports('replica/draft.ts', "import { produce } from 'immer'")).toBe(0)
-    expect(imports('index.ts', "export { dot } from './core/clock/dot'")).toBe(0)
+    expect(imports('index.ts', "export { dot } from './clocks/dot'")).toBe(0)
   })
 
   test.each([
@@ -103,9 +103,9 @@ describe('the rules can fail', () => {
     const a = source('core/base/a.ts', "import './b'")
     const b = source('core/base/b.ts', "import type { A } from './a'")
     expect(cycles([a, b], table)).toEqual(['cycle: core/base/a.ts → core/base/b.ts → core/base/a.ts'])
-    const down = source('core/base/a.ts', "import '../clock/c'")
-    const up = source('core/clock/d.ts', "import '../base/b'")
-    const leaves = [source('core/clock/c.ts', ''), source('core/base/b.ts', '')]
-    expect(cycles([down, up, ...leaves], table)).toEqual(['cycle: core/base → core/clock → core/base'])
+    const down = source('core/base/a.ts', "import '../../clocks/c'")
+    const up = source('clocks/d.ts', "import '../core/base/b'")
+    const leaves = [source('clocks/c.ts', ''), source('core/base/b.ts', '')]
+    expect(cycles([down, up, ...leaves], table)).toEqual(['cycle: core/base → clocks → core/base'])
   })
 })

@@ -122,7 +122,7 @@ test('roomClient adds at most 7,200 bytes to a store with both of its transports
   const store = `export { open } from './src/store'
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
-  const added = (await bytesOf(`${store}\nexport * from './src/room-client'`, true)) - (await bytesOf(store, true))
+  const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
   table.roomClient = { bytes: added, budget: 7200, goal: undefined }
   expect(added).toBeLessThanOrEqual(7200)
 })

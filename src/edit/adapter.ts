@@ -2,7 +2,7 @@
  * The contract between `editable` and the binding of one editor.
  */
 
-import type { Json } from '../core/codec/value'
+import type { Json } from '../codec/value'
 import type { LocalHandle } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import type { AnyCrdt } from '../types/contract'

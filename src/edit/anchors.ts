@@ -2,8 +2,8 @@
  * Anchors: ranges that follow their text, for comments. These are free functions, so that a page without comments does not ship them.
  */
 
+import { isInitialWriter } from '../clocks/initial-writer'
 import { invariant, show } from '../core/base/error'
-import { isInitialWriter } from '../core/clock/initial-writer'
 import { ownerOf } from '../node/outbox/context'
 import { type Cursor, indexOf } from '../types/sequences/cursor'
 import { eachSpan } from '../types/sequences/span-tree'

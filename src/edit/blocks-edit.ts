@@ -5,7 +5,7 @@
  * those it had before, and only that difference is written.
  */
 
-import { valuesEqual } from '../core/codec/value'
+import { valuesEqual } from '../codec/value'
 import { type Block, compact, paragraph, sharedDepth, type Values } from './blocks'
 import { changedLines, filler, type Line, type Span, sliced } from './blocks-lines'
 import { commonItems, commonText, type Run } from './blocks-match'

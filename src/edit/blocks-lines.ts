@@ -2,7 +2,7 @@
  * The lines of a document, and how changes of the flat text update them.
  */
 
-import { valuesEqual } from '../core/codec/value'
+import { valuesEqual } from '../codec/value'
 import { type Block, paragraph, readBlock, type Values } from './blocks'
 import { type Changes, changedRange, oldLength } from './changes'
 

@@ -2,7 +2,7 @@
  * Carries a user's change of a block or of marks over to the stored value, which may hold more than the editor shows.
  */
 
-import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
+import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import { type Block, compact, type Parent, readShape, type Shape, type Values } from './blocks'
 import { commonItems } from './blocks-match'
 import { isCell } from './blocks-tables'

@@ -2,7 +2,7 @@
  * Keeps the stored lines of a document beside the lines that an editor shows for them. Quill and Lexical use it.
  */
 
-import { valuesEqual } from '../core/codec/value'
+import { valuesEqual } from '../codec/value'
 import { type Block, compact, sharedDepth } from './blocks'
 import { editOf } from './blocks-edit'
 import { type Line, lineStart } from './blocks-lines'

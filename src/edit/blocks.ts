@@ -2,7 +2,7 @@
  * The document format that all rich editors share: the marks `block` and `embed`. See docs/editors/format.md.
  */
 
-import { isPlainObject, type Json } from '../core/codec/value'
+import { isPlainObject, type Json } from '../codec/value'
 
 /** Marks or attributes by name. */
 export type Values = Readonly<Record<string, Json>>

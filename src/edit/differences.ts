@@ -2,8 +2,8 @@
  * Compares two values of a field.
  */
 
-import { isDate } from '../core/codec/date-values'
-import { valuesEqual } from '../core/codec/value'
+import { isDate } from '../codec/date-values'
+import { valuesEqual } from '../codec/value'
 import type { Scalar } from '../core/collections/key'
 import type { Path } from '../replica/places'
 import { replacements } from '../types/sequences/myers'

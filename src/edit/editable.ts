@@ -2,8 +2,8 @@
  * The core of all editor bindings. It schedules updates and handles the selection, undo and permissions.
  */
 
+import type { Json } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import type { Json } from '../core/codec/value'
 import { looksSame } from '../types/looks-same'
 import { wellFormed } from '../types/sequences/text/unicode'
 import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'

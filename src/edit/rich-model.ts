@@ -5,7 +5,7 @@
  * two users who start typing in an empty document share one paragraph. A plain text never stores it.
  */
 
-import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
+import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import type { AnyCrdt } from '../types/contract'
 import type { RichChange } from '../types/sequences/rich-text/rich-changes'
 import type { OpenRich, RichTextEdit } from '../types/sequences/rich-text/rich-edit'

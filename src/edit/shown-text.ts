@@ -5,8 +5,8 @@
  * branch for each editor would do the same, but every branch is a writer that costs for ever.
  */
 
+import type { Dot } from '../clocks/dot'
 import { invariant, show } from '../core/base/error'
-import type { Dot } from '../core/clock/dot'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/places'
 import { type Cursor, cursorOf, indexBeside } from '../types/sequences/cursor'

@@ -2,7 +2,7 @@
  * How an editor reads and writes the states of a text. `rich-model.ts` adds marks and blocks.
  */
 
-import { isWellFormed } from '../core/clock/replica-id'
+import { isWellFormed } from '../clocks/replica-id'
 import type { AnyCrdt } from '../types/contract'
 import { cutsPair } from '../types/sequences/text/pairs'
 import { type TextEdit, type TextState, viewText } from '../types/sequences/text/text'

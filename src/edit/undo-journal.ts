@@ -4,11 +4,11 @@
  * The first snapshot is written whole, and later ones as differences. See docs/internals/undo.md.
  */
 
-import { contextLeq } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { hashWriter } from '../core/codec/hash-writer'
-import { type Json, valuesEqual } from '../core/codec/value'
+import { contextLeq } from '../clocks/causal-context'
+import type { Dot } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { hashWriter } from '../codec/hash-writer'
+import { type Json, valuesEqual } from '../codec/value'
 import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { editionOf } from '../node/old-storage/edition'

@@ -2,8 +2,8 @@
  * The handle of an undo history over several fields of a store.
  */
 
+import { valuesEqual } from '../codec/value'
 import { invariant, named, show } from '../core/base/error'
-import { valuesEqual } from '../core/codec/value'
 import { type StoreField, storeFields } from '../guarantees/eventual/handle'
 import { type Direction, noneRestored } from '../replica/restored'
 import { refusePromise } from '../store/context'

@@ -2,9 +2,9 @@
  * Records the local changes of a store's fields, and undoes them. Every editor binding includes this file, so it loads the rest lazily.
  */
 
+import { contextsDisjoint, emptyContext, joinContexts } from '../clocks/causal-context'
+import type { Json } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import { contextsDisjoint, emptyContext, joinContexts } from '../core/clock/causal-context'
-import type { Json } from '../core/codec/value'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'

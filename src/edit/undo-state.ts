@@ -2,10 +2,10 @@
  * What the undo histories of a store remember. All of it is mutable, and none of it is handed to applications.
  */
 
+import { type CausalContext, hasSeen, highestOf, rangeContext } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import type { Json } from '../codec/value'
 import type { OperationId } from '../core/base/operation-id'
-import { type CausalContext, hasSeen, highestOf, rangeContext } from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
-import type { Json } from '../core/codec/value'
 import type { Ledger } from '../node/outbox/ledger'
 import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'

@@ -2,13 +2,13 @@
  * Keeps undo histories in the store's storage: a journal for each field, written together with the data.
  */
 
-import { highestOf } from '../core/clock/causal-context'
+import { highestOf } from '../clocks/causal-context'
 import { shownOf } from '../node/outbox/context'
 import { rowsMarker } from '../node/rows/markers'
 import type { WrittenRows } from '../node/rows/part'
 import { schemasOf } from '../node/schema/state'
 import type { StoreContext } from '../store/context'
-import type { UndoRecords } from '../store/disk'
+import type { UndoRecords } from '../store/persistence/disk'
 import { shownFields } from '../store/plan'
 import { soon } from '../store/platform'
 import { emptyJournal, type Journal, keysOfEdit, readRecord, type Update, updateFor, writeRecord } from './undo-journal'

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export { type CausalContext, emptyContext, type Runs } from '../core/clock/causal-context'
+export { type CausalContext, emptyContext, type Runs } from '../clocks/causal-context'
 export {
   addRange,
   contextLeq,
@@ -18,14 +18,14 @@ export {
   prefixOf,
   rangeContext,
   subtractContexts,
-} from '../core/clock/checked/causal-context'
-export { compareDots, dotText } from '../core/clock/checked/dot'
-export { hlcAhead, hlcParts, hlcReceive, hlcTick } from '../core/clock/checked/hlc'
-export { isStable, joinMatrices, matrixUpdate, stableVector } from '../core/clock/checked/matrix-clock'
-export { replicaIdParts } from '../core/clock/checked/replica-id'
-export { getOf, joinReplicaMaps, mapReplicas, replicaMapOf, setOf } from '../core/clock/checked/replica-map'
-export { compareVersions, counterOf, joinVersions, versionLeq } from '../core/clock/checked/version-vector'
-export { counterMax, type Dot, dot } from '../core/clock/dot'
+} from '../clocks/checked/causal-context'
+export { compareDots, dotText } from '../clocks/checked/dot'
+export { hlcAhead, hlcParts, hlcReceive, hlcTick } from '../clocks/checked/hlc'
+export { isStable, joinMatrices, matrixUpdate, stableVector } from '../clocks/checked/matrix-clock'
+export { replicaIdParts } from '../clocks/checked/replica-id'
+export { getOf, joinReplicaMaps, mapReplicas, replicaMapOf, setOf } from '../clocks/checked/replica-map'
+export { compareVersions, counterOf, joinVersions, versionLeq } from '../clocks/checked/version-vector'
+export { counterMax, type Dot, dot } from '../clocks/dot'
 export {
   currentValues,
   type DottedRow,
@@ -35,10 +35,10 @@ export {
   emptyDottedValues,
   joinDottedValues,
   writeDotted,
-} from '../core/clock/dotted-values'
-export { type Stamp, stamp, stampMax } from '../core/clock/hlc'
-export type { VectorLike } from '../core/clock/input/vectors'
-export type { IntervalEvent, IntervalId } from '../core/clock/interval-tree'
+} from '../clocks/dotted-values'
+export { type Stamp, stamp, stampMax } from '../clocks/hlc'
+export type { VectorLike } from '../clocks/input/vectors'
+export type { IntervalEvent, IntervalId } from '../clocks/interval-tree'
 export {
   type ItcStamp,
   itcCompare,
@@ -50,8 +50,8 @@ export {
   itcReceive,
   itcSeed,
   itcSend,
-} from '../core/clock/interval-tree-clock'
-export { itcText, parseItc } from '../core/clock/interval-tree-text'
+} from '../clocks/interval-tree-clock'
+export { itcText, parseItc } from '../clocks/interval-tree-text'
 export {
   causalContextFromJson,
   causalContextToJson,
@@ -71,15 +71,15 @@ export {
   vectorClockToJson,
   versionVectorFromJson,
   versionVectorToJson,
-} from '../core/clock/json'
-export { type LamportTime, lamportReceive, lamportTick, lamportTime } from '../core/clock/lamport'
-export { type MatrixClock, type Membership, matrixClock } from '../core/clock/matrix-clock'
-export { emptyReplicaMap, type ReplicaMap } from '../core/clock/replica-map'
+} from '../clocks/json'
+export { type LamportTime, lamportReceive, lamportTick, lamportTime } from '../clocks/lamport'
+export { type MatrixClock, type Membership, matrixClock } from '../clocks/matrix-clock'
+export { emptyReplicaMap, type ReplicaMap } from '../clocks/replica-map'
 export {
   compareVectorClocks,
   type VectorClock,
   vectorClock,
   vectorClockReceive,
   vectorClockTick,
-} from '../core/clock/vector-clock'
-export { type Order, versionVector } from '../core/clock/version-vector'
+} from '../clocks/vector-clock'
+export { type Order, versionVector } from '../clocks/version-vector'

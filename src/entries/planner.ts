@@ -5,10 +5,8 @@
  */
 
 export { exp, ln } from '../core/base/math'
-export { guarantees } from '../guarantees/catalog'
-export type { GuaranteeFacts } from '../guarantees/facts'
-export { type ExplainOptions, explain } from '../planner/explain'
-export { type Compared, compare, compareText, explainText } from '../planner/explain-text'
+export { type ExplainOptions, explain } from '../guarantees/planner/explain'
+export { type Compared, compare, compareText, explainText } from '../guarantees/planner/explain-text'
 export type {
   CrashLosses,
   Explained,
@@ -18,8 +16,22 @@ export type {
   Split,
   SplitSide,
   Staleness,
-} from '../planner/explained'
-export { type DatumAnswers, type FieldAnswers, type Question, type QuestionName, questions } from '../planner/questions'
-export { type Advice, type Alternative, type Contradiction, type Recommendation, recommend } from '../planner/recommend'
-export type { Topology, TopologyLink } from '../planner/topology'
-export type { QuantilesMs } from '../planner/trials'
+} from '../guarantees/planner/explained'
+export {
+  type DatumAnswers,
+  type FieldAnswers,
+  type Question,
+  type QuestionName,
+  questions,
+} from '../guarantees/planner/questions'
+export {
+  type Advice,
+  type Alternative,
+  type Contradiction,
+  type Recommendation,
+  recommend,
+} from '../guarantees/planner/recommend'
+export type { Topology, TopologyLink } from '../guarantees/planner/topology'
+export type { QuantilesMs } from '../guarantees/planner/trials'
+export { guarantees } from '../schema/catalog'
+export type { GuaranteeFacts } from '../schema/facts'

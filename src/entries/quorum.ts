@@ -4,6 +4,16 @@
  * @packageDocumentation
  */
 
+export {
+  currentValues,
+  type DottedRow,
+  type DottedValues,
+  discardSeen,
+  dottedContext,
+  emptyDottedValues,
+  joinDottedValues,
+  writeDotted,
+} from '../clocks/dotted-values'
 export { type Machine, runMachine, type Step } from '../core/base/machine'
 export type { Moment, Protocol, ProtocolEffect, ProtocolEvent, Self } from '../core/base/protocol'
 export {
@@ -17,56 +27,7 @@ export {
   randomShuffle,
   randomSplit,
 } from '../core/base/random'
-export {
-  currentValues,
-  type DottedRow,
-  type DottedValues,
-  discardSeen,
-  dottedContext,
-  emptyDottedValues,
-  joinDottedValues,
-  writeDotted,
-} from '../core/clock/dotted-values'
-export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/abd'
-export type { AbdOptions, AbdState } from '../quorum/abd-operation'
-export {
-  type AbdAnswer,
-  type AbdAsk,
-  type AbdReplicaOptions,
-  type AbdReplicaState,
-  abdReplica,
-} from '../quorum/abd-replica'
-export { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from '../quorum/acceptor'
-export {
-  type AcceptorFloor,
-  type AcceptorsOptions,
-  type AcceptorsState,
-  acceptors,
-  type EraseAsk,
-  type RegisterAnswer,
-  type RegisterAsk,
-} from '../quorum/acceptors'
-export { availability, failThreshold, failuresTolerated } from '../quorum/availability'
-export type { Ballot } from '../quorum/ballot'
-export { casDelete, casIfVersion, casInit, casPut } from '../quorum/cas-changes'
-export type { CasAnswer, CasHint, CasOperation, CasOperationState, CasOptions } from '../quorum/cas-operation'
-export { casChange, casRead } from '../quorum/cas-paxos'
-export { type CasRemoval, casRemove } from '../quorum/cas-removal'
-export type { CasChange, CasRow, CasState, Changed } from '../quorum/cas-state'
-export {
-  type Configuration,
-  canSettle,
-  configuration,
-  jointConfiguration,
-  newerConfiguration,
-  replacedConfiguration,
-  type Standing,
-  settledConfiguration,
-  standingOf,
-} from '../quorum/configuration'
-export { counts, type MajorityOptions, majorities, majorityOf, type ReadWrite } from '../quorum/counts'
-export { type FencedAnswer, type FencedAsk, type FencedState, fencedOperation, fencedReplica } from '../quorum/fenced'
-export { grid } from '../quorum/grid'
+export { availability, failThreshold, failuresTolerated } from '../quorum/estimates/availability'
 export {
   countAnswer,
   countRead,
@@ -77,23 +38,33 @@ export {
   hedgePolicy,
   startHedging,
   type WaitingRead,
-} from '../quorum/hedge'
-export { type Hierarchy, hierarchy } from '../quorum/hierarchy'
+} from '../quorum/estimates/hedge'
+export { checkLatency, drawLatency, type Latency } from '../quorum/estimates/latency'
 export {
-  dropHint,
-  expireHints,
-  forgetTarget,
-  type Hint,
-  type Hints,
-  hintOf,
-  hintsFor,
-  keepHint,
-  noHints,
-  replayOf,
-} from '../quorum/hints'
-export { disjointQuorums, flexible, intersects } from '../quorum/intersection'
-export { joint } from '../quorum/joint'
-export { type KeyedAsk, keyedOperation, keyedReplica } from '../quorum/keyed'
+  emptyHistogram,
+  halveHistogram,
+  type LatencyHistogram,
+  latencyQuantile,
+  mergeHistograms,
+  recordLatency,
+} from '../quorum/estimates/latency-histogram'
+export type { LatencyWindow } from '../quorum/estimates/latency-window'
+export {
+  fitScalability,
+  predictThroughput,
+  type ScalabilityFit,
+  type ScalabilityModel,
+  type ScalabilityPoint,
+  throughputOf,
+} from '../quorum/estimates/scalability'
+export { nonMonotonicReadProbability, type ReplicaCounts, staleReadProbability } from '../quorum/estimates/staleness'
+export {
+  freshProbability,
+  quantileOf,
+  type StalenessEstimate,
+  staleness,
+  type WarsLatencies,
+} from '../quorum/estimates/wars'
 export { type KvBackend, memoryBackend } from '../quorum/kv/backend'
 export type { KvCallOptions, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
 export {
@@ -106,61 +77,73 @@ export {
 export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
 export { quorumKv } from '../quorum/kv/shell/quorum-kv'
 export { type RedisBackendClient, redisBackend } from '../quorum/kv/shell/redis-backend'
-export { checkLatency, drawLatency, type Latency } from '../quorum/latency'
+export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/protocols/abd'
+export type { AbdOptions, AbdState } from '../quorum/protocols/abd-operation'
 export {
-  emptyHistogram,
-  halveHistogram,
-  type LatencyHistogram,
-  latencyQuantile,
-  mergeHistograms,
-  recordLatency,
-} from '../quorum/latency-histogram'
-export type { LatencyWindow } from '../quorum/latency-window'
-export { latticeRead, latticeUpdate } from '../quorum/lattice-read'
-export { type JoinOf, type LatticeAnswer, type LatticeAsk, latticeReplica } from '../quorum/lattice-replica'
-export type { LatticeOperation, LatticeOperationState, LatticeOptions } from '../quorum/lattice-rounds'
-export { type Level, type LevelOptions, levelOf, type QuorumLevel } from '../quorum/level'
-export { minimalQuorums } from '../quorum/minimal'
-export type { Operation, OperationEffect, OperationEvent, ReplicaFunction, Replied } from '../quorum/operation'
+  type AbdAnswer,
+  type AbdAsk,
+  type AbdReplicaOptions,
+  type AbdReplicaState,
+  abdReplica,
+} from '../quorum/protocols/abd-replica'
+export { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from '../quorum/protocols/acceptor'
 export {
-  movedFraction,
-  type PlacedMember,
-  type Placement,
-  type PlacementMember,
-  placement,
-  preferenceList,
-  replicasOf,
-} from '../quorum/placement'
-export type { Durability, QuorumAnswer, QuorumAsk } from '../quorum/quorum-ask'
-export { type QuorumPlan, type QuorumPolicy, quorumPlan, type Repair } from '../quorum/quorum-plan'
-export { type QuorumReadOptions, quorumRead } from '../quorum/quorum-read'
-export { type QuorumReplicaOptions, type QuorumReplicaState, quorumReplica } from '../quorum/quorum-replica'
-export type { QuorumOperation, QuorumState } from '../quorum/quorum-state'
-export { type QuorumWriteOptions, quorumWrite } from '../quorum/quorum-write'
+  type AcceptorFloor,
+  type AcceptorsOptions,
+  type AcceptorsState,
+  acceptors,
+  type EraseAsk,
+  type RegisterAnswer,
+  type RegisterAsk,
+} from '../quorum/protocols/acceptors'
+export type { Ballot } from '../quorum/protocols/ballot'
+export { casDelete, casIfVersion, casInit, casPut } from '../quorum/protocols/cas-changes'
+export type { CasAnswer, CasHint, CasOperation, CasOperationState, CasOptions } from '../quorum/protocols/cas-operation'
+export { casChange, casRead } from '../quorum/protocols/cas-paxos'
+export { type CasRemoval, casRemove } from '../quorum/protocols/cas-removal'
+export type { CasChange, CasRow, CasState, Changed } from '../quorum/protocols/cas-state'
 export {
-  type MemberSet,
-  type QuorumRule,
-  type QuorumSystem,
-  type Quorums,
-  type QuorumThreshold,
-  quorumMembersMax,
-  quorumsOf,
-} from '../quorum/quorums'
-export type { Round } from '../quorum/round'
-export { type AbortSignalLike, type RunOptions, type RunOutcome, runOperation } from '../quorum/run-operation'
+  type FencedAnswer,
+  type FencedAsk,
+  type FencedState,
+  fencedOperation,
+  fencedReplica,
+} from '../quorum/protocols/fenced'
 export {
-  fitScalability,
-  predictThroughput,
-  type ScalabilityFit,
-  type ScalabilityModel,
-  type ScalabilityPoint,
-  throughputOf,
-} from '../quorum/scalability'
-export { type Coordinator, type ServeOptions, type ServeState, serve } from '../quorum/serve'
-export type { AnyOperation, RunningOperation, ServeEffect, ServeMessage } from '../quorum/serve-operations'
-export type { HeldAnswer, ServedReplica } from '../quorum/serve-replica'
-export type { Slot } from '../quorum/slots'
-export { nonMonotonicReadProbability, type ReplicaCounts, staleReadProbability } from '../quorum/staleness'
+  dropHint,
+  expireHints,
+  forgetTarget,
+  type Hint,
+  type Hints,
+  hintOf,
+  hintsFor,
+  keepHint,
+  noHints,
+  replayOf,
+} from '../quorum/protocols/hints'
+export { type KeyedAsk, keyedOperation, keyedReplica } from '../quorum/protocols/keyed'
+export { latticeRead, latticeUpdate } from '../quorum/protocols/lattice-read'
+export { type JoinOf, type LatticeAnswer, type LatticeAsk, latticeReplica } from '../quorum/protocols/lattice-replica'
+export type { LatticeOperation, LatticeOperationState, LatticeOptions } from '../quorum/protocols/lattice-rounds'
+export type {
+  Operation,
+  OperationEffect,
+  OperationEvent,
+  ReplicaFunction,
+  Replied,
+} from '../quorum/protocols/operation'
+export type { Durability, QuorumAnswer, QuorumAsk } from '../quorum/protocols/quorum-ask'
+export { type QuorumPlan, type QuorumPolicy, quorumPlan, type Repair } from '../quorum/protocols/quorum-plan'
+export { type QuorumReadOptions, quorumRead } from '../quorum/protocols/quorum-read'
+export { type QuorumReplicaOptions, type QuorumReplicaState, quorumReplica } from '../quorum/protocols/quorum-replica'
+export type { QuorumOperation, QuorumState } from '../quorum/protocols/quorum-state'
+export { type QuorumWriteOptions, quorumWrite } from '../quorum/protocols/quorum-write'
+export type { Round } from '../quorum/protocols/round'
+export { type AbortSignalLike, type RunOptions, type RunOutcome, runOperation } from '../quorum/protocols/run-operation'
+export { type Coordinator, type ServeOptions, type ServeState, serve } from '../quorum/protocols/serve'
+export type { AnyOperation, RunningOperation, ServeEffect, ServeMessage } from '../quorum/protocols/serve-operations'
+export type { HeldAnswer, ServedReplica } from '../quorum/protocols/serve-replica'
+export type { Slot } from '../quorum/protocols/slots'
 export {
   firstTag,
   isLargerTag,
@@ -169,6 +152,41 @@ export {
   type Tag,
   type Versioned,
   type Versioning,
-} from '../quorum/versioning'
-export { freshProbability, quantileOf, type StalenessEstimate, staleness, type WarsLatencies } from '../quorum/wars'
-export { weights } from '../quorum/weights'
+} from '../quorum/protocols/versioning'
+export {
+  type Configuration,
+  canSettle,
+  configuration,
+  jointConfiguration,
+  newerConfiguration,
+  replacedConfiguration,
+  type Standing,
+  settledConfiguration,
+  standingOf,
+} from '../quorum/systems/configuration'
+export { counts, type MajorityOptions, majorities, majorityOf, type ReadWrite } from '../quorum/systems/counts'
+export { grid } from '../quorum/systems/grid'
+export { type Hierarchy, hierarchy } from '../quorum/systems/hierarchy'
+export { disjointQuorums, flexible, intersects } from '../quorum/systems/intersection'
+export { joint } from '../quorum/systems/joint'
+export { type Level, type LevelOptions, levelOf, type QuorumLevel } from '../quorum/systems/level'
+export { minimalQuorums } from '../quorum/systems/minimal'
+export {
+  movedFraction,
+  type PlacedMember,
+  type Placement,
+  type PlacementMember,
+  placement,
+  preferenceList,
+  replicasOf,
+} from '../quorum/systems/placement'
+export {
+  type MemberSet,
+  type QuorumRule,
+  type QuorumSystem,
+  type Quorums,
+  type QuorumThreshold,
+  quorumMembersMax,
+  quorumsOf,
+} from '../quorum/systems/quorums'
+export { weights } from '../quorum/systems/weights'

@@ -4,9 +4,10 @@
  * @packageDocumentation
  */
 
-export type { InitialContent } from '../initial/with-initial'
-export { evolve } from '../migrate/evolve'
-export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../migrate/evolved'
+export { type PortableCodec, portableCodec } from '../replica/portable'
+export type { InitialContent } from '../schema/initial/with-initial'
+export { evolve } from '../schema/migrate/evolve'
+export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../schema/migrate/evolved'
 export {
   type Added,
   added,
@@ -24,6 +25,5 @@ export {
   retyped,
   type WithGuarantee,
   withGuarantee,
-} from '../migrate/steps'
-export { type PortableCodec, portableCodec } from '../replica/portable'
+} from '../schema/migrate/steps'
 export type { RowOptions } from '../types/conflict-rule'

@@ -2,8 +2,8 @@
  * The part that all framework bindings share: the sources that a component can subscribe to, and how to subscribe.
  */
 import { invariant, show } from '../core/base/error'
-import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../room-client/types'
-import type { StoreStatus } from '../store/status'
+import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../rooms/client/types'
+import type { StoreStatus } from '../store/status/status'
 import type { Subscribe } from '../store/watchers'
 
 /** A value that a component can subscribe to: a store, or any field except a session field, which is read with a token. */

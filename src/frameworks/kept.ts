@@ -1,7 +1,7 @@
 /**
  * Shallow comparison of selector results.
  */
-import { isPlainObject } from '../core/codec/value'
+import { isPlainObject } from '../codec/value'
 
 /** Returns `before` if it is shallowly equal to `next`, and `next` otherwise. */
 export function kept<R>(before: R, next: R): R {

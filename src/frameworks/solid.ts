@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 import { createMemo, createSignal, onCleanup } from 'solid-js'
-import type { RoomPath, RoomState } from '../room-client/types'
-import type { StoreStatus } from '../store/status'
+import type { RoomPath, RoomState } from '../rooms/client/types'
+import type { StoreStatus } from '../store/status/status'
 import {
   type AnyStatus,
   checkedField,

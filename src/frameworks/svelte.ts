@@ -4,8 +4,8 @@
  * @see docs/frameworks/svelte.md
  * @packageDocumentation
  */
-import type { RoomPath, RoomState } from '../room-client/types'
-import type { StoreStatus } from '../store/status'
+import type { RoomPath, RoomState } from '../rooms/client/types'
+import type { StoreStatus } from '../store/status/status'
 import {
   type AnyStatus,
   checkedField,

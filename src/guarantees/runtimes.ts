@@ -2,10 +2,10 @@
  * The table from which `open` loads the code of each guarantee in a schema.
  */
 
+import type { Guarantee } from '../schema/catalog'
 import type { Lazy } from '../store/lazy'
 import { lazy, present } from '../store/lazy'
 import type { Runtime } from '../store/runtime'
-import type { Guarantee } from './catalog'
 import { localRuntime } from './eventual/handle'
 
 /** What a store knows of a guarantee before it loads its code. */

@@ -14,11 +14,11 @@ import {
   highestOf,
   joinContexts,
   subtractContexts,
-} from '../core/clock/causal-context'
-import { authoredDots, isInitialWriter } from '../core/clock/initial-writer'
-import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
-import type { DotWithStamp, Writer } from '../core/codec/format'
-import { sizeWriter } from '../core/codec/size-writer'
+} from '../clocks/causal-context'
+import { authoredDots, isInitialWriter } from '../clocks/initial-writer'
+import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
+import type { DotWithStamp, Writer } from '../codec/format'
+import { sizeWriter } from '../codec/size-writer'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { fieldView } from '../types/contract'

@@ -3,8 +3,8 @@
  */
 
 import { InvariantError, invariant } from '../core/base/error'
-import { type Configuration, configuration, jointConfiguration } from '../quorum/configuration'
-import { majorities } from '../quorum/counts'
+import { type Configuration, configuration, jointConfiguration } from '../quorum/systems/configuration'
+import { majorities } from '../quorum/systems/counts'
 import { type Members, membersOf } from './members'
 
 /** The quorum system of an epoch. */

@@ -2,9 +2,9 @@
  * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with connections adds.
  */
 
+import type { CausalContext } from '../clocks/causal-context'
 import type { OperationId } from '../core/base/operation-id'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../core/base/protocol'
-import type { CausalContext } from '../core/clock/causal-context'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt, Edit } from '../types/contract'
 import type { IncomingChange } from './change-filter'

@@ -1,8 +1,8 @@
 /** The options and the state of a node. */
 
-import type { CausalContext } from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
-import type { Limits } from '../core/codec/format'
+import type { CausalContext } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import type { Limits } from '../codec/format'
 import type { Champ } from '../core/collections/champ'
 import type { AnyCrdt } from '../types/contract'
 import type { ChangeFilter } from './change-filter'

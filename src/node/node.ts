@@ -2,12 +2,12 @@
  * The kernel of a node: it passes each event to the parts, and collects their state and effects.
  */
 
+import { emptyContext } from '../clocks/causal-context'
 import type { Machine } from '../core/base/machine'
 import { memoByIdentity } from '../core/base/memo'
 import type { Outcome } from '../core/base/outcome'
 import { unknown } from '../core/base/outcome'
 import type { Moment, Self } from '../core/base/protocol'
-import { emptyContext } from '../core/clock/causal-context'
 import { lifeIn, partFor, releaseAnswers, reply } from './effects'
 import { nobody } from './members'
 import type {

@@ -2,10 +2,10 @@
  * The interface between the kernel and the parts of a node.
  */
 
+import type { Limits } from '../codec/format'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
-import type { Limits } from '../core/codec/format'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import type { NodeEffect, NodeReply, NodeRequest, NodeStart, RequestEvent } from './node-event'

@@ -2,7 +2,7 @@
  * What a node knows about itself and others, for people: plain data, computed when asked for.
  */
 
-import { type CausalContext, countDots, subtractContexts } from '../core/clock/causal-context'
+import { type CausalContext, countDots, subtractContexts } from '../clocks/causal-context'
 import { votersOf } from './members'
 import { classes, type DataClass } from './node-message'
 import type { NodeState } from './node-state'

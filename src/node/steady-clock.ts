@@ -2,8 +2,9 @@
  * What a node makes of its wall clock: for a while after a great jump it goes by the time before, and it corrects a clock that others have
  * found to be fast.
  */
+
+import { stampMax } from '../clocks/hlc'
 import type { Moment } from '../core/base/protocol'
-import { stampMax } from '../core/clock/hlc'
 import type { Span } from './sync/rejection'
 
 /** What is known about the wall clock. */

@@ -1,9 +1,9 @@
 /** Time travel for types that keep their history. */
 
+import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } from '../clocks/causal-context'
+import { authoredDots } from '../clocks/initial-writer'
+import type { VersionVector } from '../clocks/version-vector'
 import { InvariantError, invariant } from '../core/base/error'
-import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } from '../core/clock/causal-context'
-import { authoredDots } from '../core/clock/initial-writer'
-import type { VersionVector } from '../core/clock/version-vector'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, marksWithin } from './chain'
 import { usable } from './copies'

@@ -7,9 +7,8 @@
  * edited again. A fork that no mark covers is found only by comparing the histories change by change.
  */
 
-import { InvariantError } from '../core/base/error'
-import { type CausalContext, type Runs, runReaching } from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
+import { type CausalContext, type Runs, runReaching } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
 import {
   eachReplica,
   emptyReplicaMap,
@@ -17,7 +16,8 @@ import {
   joinReplicaMaps,
   mapReplicas,
   type ReplicaMap,
-} from '../core/clock/replica-map'
+} from '../clocks/replica-map'
+import { InvariantError } from '../core/base/error'
 import { countLeading, spliced } from '../core/collections/search'
 
 /** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */

@@ -5,12 +5,12 @@
  * at least one dot, even a removal, so version vectors cover all edits.
  */
 
+import { type CausalContext, emptyContext } from '../clocks/causal-context'
+import { counterMax } from '../clocks/dot'
+import { hlcTick, type Stamp } from '../clocks/hlc'
+import { countReplicas, getOf, mapOfOne, setOf } from '../clocks/replica-map'
+import { hashChange } from '../codec/hash-writer'
 import { InvariantError } from '../core/base/error'
-import { type CausalContext, emptyContext } from '../core/clock/causal-context'
-import { counterMax } from '../core/clock/dot'
-import { hlcTick, type Stamp } from '../core/clock/hlc'
-import { countReplicas, getOf, mapOfOne, setOf } from '../core/clock/replica-map'
-import { hashChange } from '../core/codec/hash-writer'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendMarks, type Mark, retain } from './chain'
 import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'

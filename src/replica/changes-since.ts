@@ -1,9 +1,9 @@
 /** Answers a peer's `seen` from the log, from saved deltas or from the state. */
 
+import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../clocks/causal-context'
+import { isCounter } from '../clocks/dot'
+import { countReplicas } from '../clocks/replica-map'
 import { invariant, show } from '../core/base/error'
-import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../core/clock/causal-context'
-import { isCounter } from '../core/clock/dot'
-import { countReplicas } from '../core/clock/replica-map'
 import type { AnyCrdt } from '../types/contract'
 import { isUsable, usable } from './copies'
 import { type Changes, loggedChanges } from './diff'

@@ -5,10 +5,11 @@
  * the dots seen, and a replica that never compacts, or comes back after years, merges it like any removal. Left out: what
  * is stable. That is for whoever knows the members, see `matrix-clock.ts`.
  */
+
+import { contextOf, emptyContext, prefixOf } from '../clocks/causal-context'
+import { eachReplica } from '../clocks/replica-map'
+import type { VersionVector } from '../clocks/version-vector'
 import { invariant } from '../core/base/error'
-import { contextOf, emptyContext, prefixOf } from '../core/clock/causal-context'
-import { eachReplica } from '../core/clock/replica-map'
-import type { VersionVector } from '../core/clock/version-vector'
 import type { AnyCrdt, Scope, State } from '../types/contract'
 import type { Delta, Replica } from './replica'
 import { changeInScope } from './verbs'

@@ -5,11 +5,12 @@
  * object, and a version that points elsewhere is a copy. Its state is rebuilt by replaying the type's `write` into the
  * type's `read`.
  */
+
+import { copyBytes, isBytes } from '../codec/byte-values'
+import { frozenDate, isDate } from '../codec/date-values'
+import type { DotWithStamp, Reader, Writer } from '../codec/format'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import { copyBytes, isBytes } from '../core/codec/byte-values'
-import { frozenDate, isDate } from '../core/codec/date-values'
-import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 
 /**

@@ -1,7 +1,7 @@
 /**
  * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has seen.
  */
-import { InvariantError } from '../core/base/error'
+
 import {
   type CausalContext,
   contextLeq,
@@ -9,9 +9,10 @@ import {
   emptyContext,
   subtractContexts,
   subtractRuns,
-} from '../core/clock/causal-context'
-import { countReplicas, mapDifferentReplicas } from '../core/clock/replica-map'
-import { aheadIn } from '../core/codec/hash-writer'
+} from '../clocks/causal-context'
+import { countReplicas, mapDifferentReplicas } from '../clocks/replica-map'
+import { aheadIn } from '../codec/hash-writer'
+import { InvariantError } from '../core/base/error'
 import type { AnyCrdt, State } from '../types/contract'
 import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'

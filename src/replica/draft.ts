@@ -7,9 +7,9 @@
  */
 
 import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
+import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
-import type { Json } from '../core/codec/value'
 import type { AnyCrdt, Value } from '../types/contract'
 import { shownState } from '../types/contract'
 import type { ChangeOptions } from './change'

@@ -5,14 +5,14 @@
  * describes the layout.
  */
 
+import { type CausalContext, subtractContexts } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import { mapReplicas, type ReplicaMap } from '../clocks/replica-map'
+import { type ByteWriter, byteWriter, quickWriter } from '../codec/byte-writer'
+import { seal, unseal } from '../codec/envelope'
+import type { Ahead, Limits, Reader, Writer } from '../codec/format'
+import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../codec/replica-map'
 import { InvariantError } from '../core/base/error'
-import { type CausalContext, subtractContexts } from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { mapReplicas, type ReplicaMap } from '../core/clock/replica-map'
-import { type ByteWriter, byteWriter, quickWriter } from '../core/codec/byte-writer'
-import { seal, unseal } from '../core/codec/envelope'
-import type { Ahead, Limits, Reader, Writer } from '../core/codec/format'
-import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../core/codec/replica-map'
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
 import { latestStamp, type Mark, replacementStamp, retain } from './chain'

@@ -5,9 +5,9 @@
  * burst of typing keeps only its start and end. This history holds no remote changes and does not outlive its replica.
  */
 
+import { contextLeq, subtractContexts } from '../clocks/causal-context'
+import { authoredDots } from '../clocks/initial-writer'
 import { invariant, show } from '../core/base/error'
-import { contextLeq, subtractContexts } from '../core/clock/causal-context'
-import { authoredDots } from '../core/clock/initial-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { origin, rebuiltState, usable } from './copies'
 import type { Replica } from './replica'

@@ -1,10 +1,10 @@
 /** Encodes replicas and deltas as canonical JSON, a readable form of their bytes (`encode.ts`). */
 
-import { DecodeError } from '../core/codec/decode-error'
-import type { Limits } from '../core/codec/format'
-import { holdsBytes, withBytes, withoutBytes } from '../core/codec/json-bytes'
-import { jsonReader } from '../core/codec/json-reader'
-import { jsonWriter } from '../core/codec/json-writer'
+import { DecodeError } from '../codec/decode-error'
+import type { Limits } from '../codec/format'
+import { holdsBytes, withBytes, withoutBytes } from '../codec/json-bytes'
+import { jsonReader } from '../codec/json-reader'
+import { jsonWriter } from '../codec/json-writer'
 import type { AnyCrdt } from '../types/contract'
 import { shapeOf } from '../types/shape'
 import { usable } from './copies'

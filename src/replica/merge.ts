@@ -10,9 +10,9 @@ import {
   type Runs,
   subtractContexts,
   uniteRuns,
-} from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas, getOf, setOf } from '../core/clock/replica-map'
+} from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import { countReplicas, getOf, setOf } from '../clocks/replica-map'
 import { type AnyCrdt, namedSeen, type Seen, type State } from '../types/contract'
 import { extendMarks, joinChains, type Mark } from './chain'
 import { type Delta, logAfter, makeDelta, makeReplica, type Replica } from './replica'

@@ -4,14 +4,14 @@
  * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both sides know
  * which change that is (`stream.ts`, `node/sync/brief.ts`).
  */
-import { rangeContext, subtractContexts } from '../core/clock/causal-context'
-import { counterMax } from '../core/clock/dot'
-import { stampMax } from '../core/clock/hlc'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas, getOf, mapOfOne } from '../core/clock/replica-map'
-import type { ByteReader } from '../core/codec/byte-reader'
-import type { ByteWriter } from '../core/codec/byte-writer'
-import { hashChange } from '../core/codec/hash-writer'
+import { rangeContext, subtractContexts } from '../clocks/causal-context'
+import { counterMax } from '../clocks/dot'
+import { stampMax } from '../clocks/hlc'
+import type { ReplicaId } from '../clocks/replica-id'
+import { countReplicas, getOf, mapOfOne } from '../clocks/replica-map'
+import type { ByteReader } from '../codec/byte-reader'
+import type { ByteWriter } from '../codec/byte-writer'
+import { hashChange } from '../codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import type { Mark } from './chain'
 import { type Delta, makeDelta } from './replica'

@@ -1,7 +1,7 @@
 /**
  * How two versions stand to each other: by what they have seen, since a state is a function of that.
  */
-import { contextLeq } from '../core/clock/causal-context'
+import { contextLeq } from '../clocks/causal-context'
 import type { AnyCrdt } from '../types/contract'
 import type { Delta } from './replica'
 

@@ -4,9 +4,9 @@
  * The version is written by the byte writer itself, and its length is looked at before and after each key and value: the
  * numbers follow the format without knowing it.
  */
-import { byteWriter } from '../core/codec/byte-writer'
-import { seal } from '../core/codec/envelope'
-import type { Writer } from '../core/codec/format'
+import { byteWriter } from '../codec/byte-writer'
+import { seal } from '../codec/envelope'
+import type { Writer } from '../codec/format'
 import type { AnyCrdt, State } from '../types/contract'
 import { allReasonsOf } from '../types/record-fields'
 import { usable } from './copies'

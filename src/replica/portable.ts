@@ -2,8 +2,8 @@
  * Encodes replicas so that every version of a program can read them, for programs without a store.
  */
 
+import type { Limits } from '../codec/format'
 import { once } from '../core/base/memo'
-import type { Limits } from '../core/codec/format'
 import type { AnyCrdt } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import { allTypes } from '../types/versions/all-types'

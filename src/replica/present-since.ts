@@ -1,7 +1,8 @@
 /** Reads the recent entries of a presence replica. */
+
+import type { ReplicaId } from '../clocks/replica-id'
+import type { Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import type { ReplicaId } from '../core/clock/replica-id'
-import type { Storable } from '../core/codec/value'
 import { type DotEntry, liveEntries } from '../types/dot-fun'
 import { firstStamp, type Presence, type PresenceState } from '../types/presence'
 import { usable } from './copies'

@@ -5,9 +5,9 @@
  * Storage and sync are in `node/`.
  */
 
+import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'
+import { type ReplicaId, replicaId } from '../clocks/replica-id'
 import { invariant } from '../core/base/error'
-import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
-import { type ReplicaId, replicaId } from '../core/clock/replica-id'
 import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
 import { origin } from './copies'

@@ -2,8 +2,8 @@
  * Lowers the stamps inside a state of any type, by replaying its `write` into its `read`.
  */
 
-import type { DotWithStamp, Reader, Writer } from '../core/codec/format'
-import { isPlainObject } from '../core/codec/value'
+import type { DotWithStamp, Reader, Writer } from '../codec/format'
+import { isPlainObject } from '../codec/value'
 import { type CarriedField, isCarriedField, withCarried } from '../types/carried'
 import type { AnyCrdt } from '../types/contract'
 import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'

@@ -1,8 +1,8 @@
 /**
  * Restores the bytes that `JSON.stringify` wrote as objects, so that `reconcile` can import exported JSON.
  */
-import { fromBase64Url } from '../core/codec/base64url'
-import { bytesLookalikes, isPlainObject, valueDepthMax, valueSizeMax } from '../core/codec/value'
+import { fromBase64Url } from '../codec/base64url'
+import { bytesLookalikes, isPlainObject, valueDepthMax, valueSizeMax } from '../codec/value'
 
 type Fields = Readonly<Record<string, unknown>>
 

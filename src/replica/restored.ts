@@ -6,7 +6,7 @@
  * entries per write. A write with nested parts keeps all aliases, because changes to the parts use them. The oldest entries are
  * evicted first, and an undo skips a write whose entry was evicted.
  */
-import { type Dot, dotText } from '../core/clock/dot'
+import { type Dot, dotText } from '../clocks/dot'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
 
 /** The dots of a write that an undo restored. */

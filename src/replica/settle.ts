@@ -4,12 +4,12 @@
  * Load this file lazily: it imports the code of all types.
  */
 
+import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'
+import { authoredDots, initialPrefix, isInitialWriter } from '../clocks/initial-writer'
+import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
+import { countReplicas, firstReplica, getOf, mapReplicas } from '../clocks/replica-map'
+import { aheadIn } from '../codec/hash-writer'
 import { memoByIdentity } from '../core/base/memo'
-import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../core/clock/causal-context'
-import { authoredDots, initialPrefix, isInitialWriter } from '../core/clock/initial-writer'
-import { type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
-import { countReplicas, firstReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { aheadIn } from '../core/codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { blankOf } from '../types/settle/blank'
 import { rebasing } from '../types/settle/rebase'

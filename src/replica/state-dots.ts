@@ -4,9 +4,9 @@
  * Like the facets, this is outside the descriptors so that stores do not bundle it. A type that is not listed here is
  * opaque.
  */
-import { type CollectedDots, collectDot } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import { countReplicas, eachReplica, type ReplicaMap } from '../core/clock/replica-map'
+import { type CollectedDots, collectDot } from '../clocks/causal-context'
+import type { Dot } from '../clocks/dot'
+import { countReplicas, eachReplica, type ReplicaMap } from '../clocks/replica-map'
 import { type Champ, champEach } from '../core/collections/champ'
 import type { AnyCrdt } from '../types/contract'
 import { deletionsOf } from '../types/sequences/delete-log'

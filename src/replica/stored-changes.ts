@@ -16,10 +16,10 @@ import {
   rangeContext,
   subtractContexts,
   subtractRuns,
-} from '../core/clock/causal-context'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas, eachReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { aheadIn, hashChange } from '../core/codec/hash-writer'
+} from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
+import { countReplicas, eachReplica, getOf, mapReplicas } from '../clocks/replica-map'
+import { aheadIn, hashChange } from '../codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import { latestStamp, type Mark, marksWithin } from './chain'
 import { type Delta, emptyDelta, makeDelta } from './replica'

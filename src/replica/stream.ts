@@ -5,12 +5,12 @@
  * header, which follows from the previous change. The connection must provide order, delivery and checksums.
  */
 
-import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../core/clock/replica-map'
-import { type ByteReader, readerLender } from '../core/codec/byte-reader'
-import { byteWriter } from '../core/codec/byte-writer'
-import { checkInput } from '../core/codec/envelope'
-import type { Limits } from '../core/codec/format'
+import type { ReplicaId } from '../clocks/replica-id'
+import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../clocks/replica-map'
+import { type ByteReader, readerLender } from '../codec/byte-reader'
+import { byteWriter } from '../codec/byte-writer'
+import { checkInput } from '../codec/envelope'
+import type { Limits } from '../codec/format'
 import type { AnyCrdt, State } from '../types/contract'
 import { type EditCodec, readEdit, writeEditBytes } from '../types/sequences/text/edit-bytes'
 import type { EditDelta } from '../types/sequences/text/edit-delta'

@@ -4,7 +4,7 @@
  * Load this file lazily: it imports the undo code of all types.
  */
 
-import { hashWriter } from '../core/codec/hash-writer'
+import { hashWriter } from '../codec/hash-writer'
 import { type CarriedField, compareFields } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
 import { facetsOf } from '../types/facets'

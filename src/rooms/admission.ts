@@ -2,8 +2,8 @@
  * Asks the application about a client, and checks its answer.
  */
 
+import { isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import { isPlainObject, valuesEqual } from '../core/codec/value'
 import type { Actions } from '../guarantees/actions/declared'
 import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
 import { features } from '../store/features'

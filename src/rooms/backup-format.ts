@@ -2,8 +2,8 @@
  * The bytes of a backup: `MB` and the version 1, then a `checked` frame with two saved rooms (`records.ts`), the room and its versions.
  */
 
-import { concatBytes, isBytes } from '../core/codec/byte-values'
-import { DecodeError } from '../core/codec/decode-error'
+import { concatBytes, isBytes } from '../codec/byte-values'
+import { DecodeError } from '../codec/decode-error'
 import { checked, opened } from '../node/wire/blobs'
 import { decodeRoom, encodeRoom, type Records, unlimited } from './records'
 

@@ -1,10 +1,10 @@
 /** Validates the options of a room server. */
 
+import { checkValue } from '../codec/check-value'
+import { isPlainObject } from '../codec/value'
 import { duration } from '../core/base/duration'
 import { invariant, kindOf, show } from '../core/base/error'
 import { publicAddress } from '../core/base/public-address'
-import { checkValue } from '../core/codec/check-value'
-import { isPlainObject } from '../core/codec/value'
 import { checkEngines, checkOptions, type StoreOptions } from '../store/options'
 import { type ClientFilter, type RoomServerOptions, storeOptions } from './options'
 import { ratesMin } from './rate-limits'

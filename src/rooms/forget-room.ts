@@ -1,9 +1,9 @@
 /** Removes the room's name from stored data, so that a copy can open as another room. */
 
+import { isBytes } from '../codec/byte-values'
 import { invariant, show } from '../core/base/error'
-import { isBytes } from '../core/codec/byte-values'
 import type { Storage } from '../store/adapter'
-import { roomKey } from '../store/own-room'
+import { roomKey } from '../store/persistence/own-room'
 import { decodeRoom, encodeRoom, isExport } from './records'
 import { openSession } from './storages'
 

@@ -2,8 +2,8 @@
  * What `open(room)` returns in a cluster: a store that is a trusted client of the room, wherever that is and moves to.
  */
 
+import { highestOf } from '../clocks/causal-context'
 import { operationId } from '../core/base/operation-id'
-import { highestOf } from '../core/clock/causal-context'
 import { classes } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import {

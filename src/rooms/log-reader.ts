@@ -5,8 +5,8 @@
  * last. An engine that has lost data may give out the same positions again, and only that message shows it.
  */
 
+import { checksum } from '../codec/checksum'
 import { show } from '../core/base/error'
-import { checksum } from '../core/codec/checksum'
 import { StorageError } from '../store/adapter'
 import type { EnginePosition, RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'

@@ -2,9 +2,9 @@
 
 import { randomBytes } from 'node:crypto'
 import { invariant, show } from '../core/base/error'
-import type { Schema } from '../guarantees/schema'
+import type { Schema } from '../schema/schema'
 import { StorageError } from '../store/adapter'
-import { generationMark, roomNameIn, roomRecord } from '../store/own-room'
+import { generationMark, roomNameIn, roomRecord } from '../store/persistence/own-room'
 import type { Clock } from '../store/platform'
 import { type Backup, decodeBackup, encodeBackup } from './backup-format'
 import { openCopy } from './feeds/content'

@@ -1,6 +1,6 @@
 /** A set of names that a server keeps in a room of its own, so it works with every storage and across processes. */
 
-import { eventual } from '../guarantees/eventual/declaration'
+import { eventual } from '../schema/fields/eventual'
 import { StorageError } from '../store/adapter'
 import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'

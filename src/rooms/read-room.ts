@@ -1,7 +1,7 @@
 /** Reads a saved room from any process, without opening it there. */
 
 import { invariant } from '../core/base/error'
-import type { Schema } from '../guarantees/schema'
+import type { Schema } from '../schema/schema'
 import type { CheckedSchema } from '../store/checked-schema'
 import { shownFields } from '../store/plan'
 import { systemClock } from '../store/platform'

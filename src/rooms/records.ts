@@ -5,12 +5,12 @@
  * value. What `save` receives starts with `MR` and the version 1 before that.
  */
 
-import { concatBytes } from '../core/codec/byte-values'
-import { DecodeError } from '../core/codec/decode-error'
+import { concatBytes } from '../codec/byte-values'
+import { DecodeError } from '../codec/decode-error'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../node/wire/blobs'
 import type { RecordChange } from '../store/adapter'
-import { textRecord } from '../store/disk'
-import { generationMark, roomKey } from '../store/own-room'
+import { textRecord } from '../store/persistence/disk'
+import { generationMark, roomKey } from '../store/persistence/own-room'
 
 /** The records of a room, by key. */
 export type Records = Map<string, Uint8Array>

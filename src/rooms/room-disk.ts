@@ -4,7 +4,7 @@
  */
 
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { trialKey } from '../store/disk'
+import { trialKey } from '../store/persistence/disk'
 import { identityIn } from './records'
 import type { Loaded, RoomSession } from './saved-storage'
 import { openSession, recordsIn } from './storages'

@@ -4,11 +4,11 @@
 
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
-import type { Schema } from '../guarantees/schema'
+import type { Schema } from '../schema/schema'
+import { rulesOf } from '../store/access/content-rules'
 import { type Storage, StorageError } from '../store/adapter'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
-import { rulesOf } from '../store/content-rules'
 import { features } from '../store/features'
 import type { RefusalCause, RoomsStatus } from '../store/observer'
 import { codeForPeers, openWithParts } from '../store/open'

@@ -4,14 +4,14 @@
  * A write resolves only when `save` has, so receipts and strong data promise nothing that a crash could take back.
  */
 
+import { isBytes } from '../codec/byte-values'
 import { InvariantError, show } from '../core/base/error'
-import { isBytes } from '../core/codec/byte-values'
 import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/round'
 import { parseRecord, votePrefix } from '../guarantees/strong/vote-records'
-import { emptyCasState } from '../quorum/cas-state'
+import { emptyCasState } from '../quorum/protocols/cas-state'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { isUrgent, trialKey } from '../store/disk'
+import { isUrgent, trialKey } from '../store/persistence/disk'
 import type { Clock } from '../store/platform'
 import type { RoomServerOptions } from './options'
 import {

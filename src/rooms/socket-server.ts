@@ -1,6 +1,6 @@
 /** A server of rooms on WebSockets. */
 
-import type { Schema } from '../guarantees/schema'
+import type { Schema } from '../schema/schema'
 import type { CheckedSchema } from '../store/checked-schema'
 import { checkRoomsOptions } from './check-options'
 import { cluster } from './cluster/cluster'

@@ -1,6 +1,6 @@
 /** The status of a room server, for readiness probes and metrics. */
 
-import { countDots, subtractContexts } from '../core/clock/causal-context'
+import { countDots, subtractContexts } from '../clocks/causal-context'
 import { classes } from '../node/node-message'
 import { confirmedOf, savedOf } from '../node/outbox/context'
 import type { ConnectionHandlers } from '../store/adapter'

@@ -2,12 +2,12 @@
  * The places where a server keeps its rooms: in memory, in a storage, or through `load` and `save`. `cluster/` has the fourth, an engine.
  */
 
+import { DecodeError } from '../codec/decode-error'
 import { duration } from '../core/base/duration'
 import { invariant } from '../core/base/error'
-import { DecodeError } from '../core/codec/decode-error'
 import { type Storage, StorageError } from '../store/adapter'
 import { showUncalled } from '../store/options'
-import { roomRecord } from '../store/own-room'
+import { roomRecord } from '../store/persistence/own-room'
 import type { Clock } from '../store/platform'
 import { isRoomName, tombstoneOf } from './names'
 import type { RoomServerOptions } from './options'

@@ -6,7 +6,7 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
-import { DecodeError } from '../core/codec/decode-error'
+import { DecodeError } from '../codec/decode-error'
 import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
 import { FrameReader } from '../store/connections/frame'
 import { isRefusal, type Refusal } from '../store/connections/grant'
@@ -14,7 +14,7 @@ import { decodeHello, type Hello, protocol, type RoomHello } from '../store/conn
 import type { LinksLimits } from '../store/connections/link-limits'
 import type { Stranger, Strangers } from '../store/connections/pending-peers'
 import type { RefusalCause } from '../store/observer'
-import { otherRoom, roomNameIn } from '../store/own-room'
+import { otherRoom, roomNameIn } from '../store/persistence/own-room'
 import type { Clock } from '../store/platform'
 import { matchesUser, type Ticket } from './admission'
 import { type MemoryBudget, outOfMemory } from './memory-budget'

@@ -4,8 +4,8 @@
  * The expected type of a wrong field is a string literal that explains the fix. `make-plan.ts` has the same checks at runtime.
  */
 
-import type { Guaranteed } from '../guarantees/catalog'
-import type { Schema } from '../guarantees/schema'
+import type { Guaranteed } from '../schema/catalog'
+import type { Schema } from '../schema/schema'
 import type { AddWinsSet } from '../types/add-wins-set'
 import type { AnyCrdt } from '../types/contract'
 import type { EnableWinsFlag } from '../types/enable-wins-flag'

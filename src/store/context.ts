@@ -4,18 +4,18 @@
  * The functions here check the application's callbacks.
  */
 
+import type { CausalContext } from '../clocks/causal-context'
 import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
-import type { CausalContext } from '../core/clock/causal-context'
 import type { EngineRelay } from '../guarantees/eventual/engine'
 import type { EngineStrong } from '../guarantees/strong/engine'
 import type { NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
-import type { Disk, UndoRecords } from './disk'
+import type { Preview } from './access/rule-check'
+import type { Peers } from './connections/peers'
 import type { StoreHost } from './host'
-import type { Peers } from './peers'
-import type { Preview } from './rule-check'
+import type { Disk, UndoRecords } from './persistence/disk'
 import type { Shell } from './shell'
 import type { Waiters } from './waiters'
 import type { Watchers } from './watchers'

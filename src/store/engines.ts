@@ -6,11 +6,11 @@ import { type EngineRelay, engineRelay } from '../guarantees/eventual/engine'
 import { type EngineStrong, engineStrong } from '../guarantees/strong/engine'
 import type { OtherVersions } from '../guarantees/strong/field-data'
 import { engineWeak } from '../guarantees/weak/engine'
+import { changeFilterOf } from './access/rules'
 import type { StoreContext } from './context'
 import type { StoreOptions } from './options'
 import { fieldsWith } from './plan'
-import { changeFilterOf } from './rules'
-import type { EnginesStatus } from './status'
+import type { EnginesStatus } from './status/status'
 
 export { checkEngines } from './options'
 

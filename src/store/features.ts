@@ -11,11 +11,11 @@ export const features = {
   // Loaded by `open`, with their option or fields
   engines: /* @__PURE__ */ lazy('engines', () => import('./engines')),
   observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
-  rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
+  rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./access/rules')),
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
   // Loaded by their verb
   rows: rowsCode,
-  backup: /* @__PURE__ */ lazy('backups', () => import('./backup')),
+  backup: /* @__PURE__ */ lazy('backups', () => import('./persistence/backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
   calls: /* @__PURE__ */ lazy('calls', () => import('../guarantees/actions/handle-caller')),

@@ -4,13 +4,13 @@ import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
 import type { NodeEffect, NodeReply } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
+import type { Rights } from './access/rights'
 import type { Refusals } from './connections/refusals'
 import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
-import type { PageEvents } from './page-events'
+import type { PageEvents } from './persistence/page-events'
 import type { Plan } from './plan'
 import type { Clock } from './platform'
-import type { Rights } from './rights'
 
 export interface StoreHost {
   readonly plan: Plan

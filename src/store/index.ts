@@ -37,6 +37,10 @@ export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
 export type { RowFilter } from '../node/rows/filter'
 export type { SchemaStatus } from '../node/schema/status'
+export { type FieldRules, rulesOf, type SchemaRules } from './access/content-rules'
+export type { RowChange, RowRead, RowRules } from './access/row-rules'
+export type { RejectedChange, Rejection, RuledChange, Rules } from './access/rule-check'
+export { type CheckTokenOptions, checkToken, issueToken, type TokenClaims, type TokenOptions } from './access/token'
 // What transports and storages offer
 export {
   type CloseCode,
@@ -65,7 +69,6 @@ export {
   type LinkTimers,
   links,
 } from './connections/standalone-links'
-export { type FieldRules, rulesOf, type SchemaRules } from './content-rules'
 // What engines offer
 export {
   type CacheEngine,
@@ -85,7 +88,6 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
-export type { FirstSync } from './first-sync'
 // What a store tells of its work
 export type {
   Around,
@@ -98,13 +100,12 @@ export type {
 } from './observer'
 export { open } from './open'
 export type { CredentialsSource, StoreLimits, StoreOptions } from './options'
-export type { PageEvent, PageEvents } from './page-events'
-export { type PendingChange, pendingChanges } from './pending'
+export type { PageEvent, PageEvents } from './persistence/page-events'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
-export type { RowChange, RowRead, RowRules } from './row-rules'
 export type { Rows, RowsHandle } from './rows'
-export type { RejectedChange, Rejection, RuledChange, Rules } from './rule-check'
+export type { FirstSync } from './status/first-sync'
+export { type PendingChange, pendingChanges } from './status/pending'
 export type {
   DatumStatus,
   EnginesStatus,
@@ -114,7 +115,7 @@ export type {
   ServerStatus,
   StorageStatus,
   StoreStatus,
-} from './status'
+} from './status/status'
 // What an application holds
 export type {
   ChangedValues,
@@ -128,5 +129,4 @@ export type {
   StoreValue,
   StoreVerbs,
 } from './store'
-export { type CheckTokenOptions, checkToken, issueToken, type TokenClaims, type TokenOptions } from './token'
 export type { Subscribe, SubscribeOptions } from './watchers'

@@ -3,7 +3,6 @@
  */
 
 import type { Self } from '../core/base/protocol'
-import type { Guarantee } from '../guarantees/catalog'
 import { membershipPart } from '../guarantees/membership/part'
 import { runtimes } from '../guarantees/runtimes'
 import type { ChangeFilter } from '../node/change-filter'
@@ -18,6 +17,7 @@ import type { ReplicatedCode } from '../node/replicated/peers'
 import { schemaPart } from '../node/schema/part'
 import { messageBytesDefault } from '../node/sync/item-size'
 import type { Codecs } from '../node/wire/wire'
+import type { Guarantee } from '../schema/catalog'
 import { linkLimits } from './connections/link-limits'
 import { features } from './features'
 import { hasSame } from './make-plan'

@@ -3,11 +3,11 @@
  */
 
 import { explained, invariant, named, show } from '../core/base/error'
-import type { Guarantee, Guaranteed } from '../guarantees/catalog'
 import { runtimes } from '../guarantees/runtimes'
-import type { Migrating, Migration, Schema } from '../guarantees/schema'
-import { classOf } from '../guarantees/schema'
 import { classes, type DataClass } from '../node/node-message'
+import type { Guarantee, Guaranteed } from '../schema/catalog'
+import type { Migrating, Migration, Schema } from '../schema/schema'
+import { classOf } from '../schema/schema'
 import type { AnyCrdt } from '../types/contract'
 import { shownState } from '../types/contract'
 import { openStruct } from '../types/struct'

@@ -5,17 +5,17 @@
  * feature, within the noise.
  */
 
-import type { Guarantee } from '../guarantees/catalog'
 import type { QuorumMessage } from '../guarantees/quorum/codec'
-import type { Schema } from '../guarantees/schema'
 import type { StrongMessage } from '../guarantees/strong/messages'
 import type { NodeMessage } from '../node/node-message'
+import type { Guarantee } from '../schema/catalog'
+import type { Schema } from '../schema/schema'
 import type { Engines } from './engine-adapter'
 import type { OwnObserver } from './host'
 import { propertiesOf } from './made-when-read'
 import type { ObservedCall, ObservedData, ObservedOperation, StoreObserver } from './observer'
 import type { StoreOptions } from './options'
-import type { StoreStatus } from './status'
+import type { StoreStatus } from './status/status'
 import type { StoreVerbs } from './store'
 
 type Call = (...args: readonly unknown[]) => unknown

@@ -4,8 +4,8 @@
  * Handles and engines are wrapped only if a store is opened with an observer. `meldkit/telemetry` connects these hooks to
  * OpenTelemetry.
  */
-import type { Guarantee } from '../guarantees/catalog'
-import type { StoreStatus } from './status'
+import type { Guarantee } from '../schema/catalog'
+import type { StoreStatus } from './status/status'
 
 /** The field that was read or changed. */
 export interface ObservedData {

@@ -5,7 +5,7 @@
  */
 
 import { runtimes } from '../guarantees/runtimes'
-import type { Schema } from '../guarantees/schema'
+import type { Schema } from '../schema/schema'
 import { layoutOf } from '../types/layout'
 import type { CheckedSchema } from './checked-schema'
 import { features } from './features'

@@ -1,22 +1,23 @@
 /**
  * What a store is opened with besides its schema.
  */
+
+import { isReplicaId } from '../clocks/replica-id'
 import { explained, invariant, show } from '../core/base/error'
-import { isReplicaId } from '../core/clock/replica-id'
 import type { Actions } from '../guarantees/actions/declared'
 import type { RelayOptions } from '../guarantees/eventual/engine-timing'
 import type { IncomingChange } from '../node/change-filter'
 import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
-import { quorumMembersMax } from '../quorum/quorums'
+import { quorumMembersMax } from '../quorum/systems/quorums'
+import type { Rejection, Rules } from './access/rule-check'
 import type { Connection, Storage, Transport } from './adapter'
 import type { Hello } from './connections/hello'
 import type { Admission } from './connections/link-events'
 import type { LinksLimits } from './connections/link-limits'
 import type { Engines } from './engine-adapter'
 import type { StoreObserver } from './observer'
-import type { PageEvents } from './page-events'
+import type { PageEvents } from './persistence/page-events'
 import { type Clock, logWarning } from './platform'
-import type { Rejection, Rules } from './rule-check'
 
 export type { StoreLimits }
 

@@ -1,8 +1,8 @@
 /** A schema as the store uses it: one type for each class of replicated data, and the position of each field. */
 
-import type { Guarantee, Guaranteed } from '../guarantees/catalog'
-import type { Migration } from '../guarantees/schema'
 import type { DataClass } from '../node/node-message'
+import type { Guarantee, Guaranteed } from '../schema/catalog'
+import type { Migration } from '../schema/schema'
 import type { AnyCrdt } from '../types/contract'
 import type { Fields, OpenStruct } from '../types/struct'
 

@@ -2,8 +2,8 @@
 import type { Duration } from '../core/base/duration'
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
-import type { ReceiptLevel, ReceiptState } from '../guarantees/receipt-level'
-import type { AbortSignalLike } from '../quorum/run-operation'
+import type { ReceiptLevel, ReceiptState } from '../node/replicated/receipt-level'
+import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 
 /** Options that limit the wait of `receipt.reached` and `store.synced`. */
 export interface ReachedOptions {

@@ -2,16 +2,16 @@
  * Receipts of changes: found by their operation, in this life of a store or a later one.
  */
 
+import { type CausalContext, hasSeen, rangeContext } from '../clocks/causal-context'
+import type { Dot } from '../clocks/dot'
+import { isReplicaId, type ReplicaId, replicaIdParts } from '../clocks/replica-id'
 import { invariant, show } from '../core/base/error'
 import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
-import { type CausalContext, hasSeen, rangeContext } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import { isReplicaId, type ReplicaId, replicaIdParts } from '../core/clock/replica-id'
-import { isReached, type ReceiptLevel, type ReceiptState } from '../guarantees/receipt-level'
 import { votersOf } from '../node/members'
 import { savedOf } from '../node/outbox/context'
 import { awaitsServer, type Fate, fateIn } from '../node/outbox/queries'
+import { isReached, type ReceiptLevel, type ReceiptState } from '../node/replicated/receipt-level'
 import { classOfOperation, receiptIn } from '../node/replicated/receipts'
 import type { StoreContext } from './context'
 import { soon } from './platform'

@@ -10,8 +10,8 @@ import { merge } from '../replica/merge'
 import type { Delta } from '../replica/replica'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
+import type { RejectedChange, Rejection } from './access/rule-check'
 import { type Plan, shownFields } from './plan'
-import type { RejectedChange, Rejection } from './rule-check'
 
 type Change = NonNullable<Extract<NodeEffect, { kind: 'rejected' }>['change']>
 

@@ -2,10 +2,10 @@
  * The interface between a store and the code of one guarantee.
  */
 
-import type { Guaranteed } from '../guarantees/catalog'
 import type { NodeOptions } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { Groups } from '../node/replicated/partial-state'
+import type { Guaranteed } from '../schema/catalog'
 import type { StoreContext } from './context'
 import type { Field, Plan } from './plan'
 

@@ -6,7 +6,7 @@
 import { type Duration, duration } from '../core/base/duration'
 import type { Outcome } from '../core/base/outcome'
 import { sharedListener } from '../core/base/shared-listener'
-import type { AbortSignalLike } from '../quorum/run-operation'
+import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 import { FewMap, FewSet } from './few'
 import type { Clock } from './platform'
 

@@ -4,10 +4,9 @@
  * What stands above the bound is divided into *rights* to decrement. A replica spends only rights that it holds, and can
  * transfer them, so no two replicas spend the same ones. Left out: asking others for rights, which is up to the application.
  */
-import { invariant, show } from '../core/base/error'
-import { memoByIdentity, once } from '../core/base/memo'
-import { counterMax } from '../core/clock/dot'
-import { type ReplicaId, replicaId } from '../core/clock/replica-id'
+
+import { counterMax } from '../clocks/dot'
+import { type ReplicaId, replicaId } from '../clocks/replica-id'
 import {
   countReplicas,
   emptyReplicaMap,
@@ -21,10 +20,12 @@ import {
   type ReplicaMap,
   replicaMapOf,
   setOf,
-} from '../core/clock/replica-map'
-import type { Reader } from '../core/codec/format'
-import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
-import { recordOf } from '../core/codec/value'
+} from '../clocks/replica-map'
+import type { Reader } from '../codec/format'
+import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
+import { recordOf } from '../codec/value'
+import { invariant, show } from '../core/base/error'
+import { memoByIdentity, once } from '../core/base/memo'
 import type { Crdt, Scope } from './contract'
 import { checkStep } from './counter-rows'
 

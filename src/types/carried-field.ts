@@ -2,11 +2,11 @@
  * Makes carried fields (`carried.ts`). Each one brings the code that merges and writes the record that carries it.
  */
 
+import type { CausalContext } from '../clocks/causal-context'
 import { InvariantError, show } from '../core/base/error'
 import { heapPart } from '../core/base/heap-size'
 import { memoByIdentity } from '../core/base/memo'
 import { withPrototype } from '../core/base/prototype'
-import type { CausalContext } from '../core/clock/causal-context'
 import { type CarriedField, carriedIn, combineCarried, type FieldKey, type FieldState, withCarried } from './carried'
 import { type AnyCrdt, keepsShared } from './contract'
 import { writeByName } from './named-fields'

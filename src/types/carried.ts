@@ -5,8 +5,8 @@
  * outline, none of them bottom. docs/internals/schema.md explains why replicas converge.
  */
 
+import type { Reader, RecordWriter, Writer } from '../codec/format'
 import { heapPart } from '../core/base/heap-size'
-import type { Reader, RecordWriter, Writer } from '../core/codec/format'
 import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'
 import type { ProductParts, ProductState } from './product'

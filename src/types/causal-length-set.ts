@@ -1,8 +1,8 @@
 /** A set that counts how often each element was added and deleted. */
 
+import { emptyContext } from '../clocks/causal-context'
+import { counterMax } from '../clocks/dot'
 import { invariant } from '../core/base/error'
-import { emptyContext } from '../core/clock/causal-context'
-import { counterMax } from '../core/clock/dot'
 import type { Champ } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'

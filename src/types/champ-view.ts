@@ -5,9 +5,10 @@
  * are shown is counted on first use and remembered per node, so after a change only the nodes on its path are counted.
  * Iteration is in hash order: the same on every replica with equal content, and not the order of insertion.
  */
+
+import { recordOf } from '../codec/value'
 import { type Facade, facadeMaker, source } from '../core/base/facade'
 import { memoByIdentity } from '../core/base/memo'
-import { recordOf } from '../core/codec/value'
 import { type Champ, champEach, champEntries, champGet, dataLength } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 

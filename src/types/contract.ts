@@ -7,12 +7,13 @@
  *
  * What must hold is what `meldkit/laws` checks. See docs/write-a-type.md for a type made step by step.
  */
+
+import type { CausalContext } from '../clocks/causal-context'
+import type { Dot } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { copyReplicaMap, countReplicas } from '../clocks/replica-map'
+import type { Reader, Writer } from '../codec/format'
 import { InvariantError, show } from '../core/base/error'
-import type { CausalContext } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { copyReplicaMap, countReplicas } from '../core/clock/replica-map'
-import type { Reader, Writer } from '../core/codec/format'
 import type { Scalar } from '../core/collections/key'
 import type { Rejectable } from './rejectable'
 

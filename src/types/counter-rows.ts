@@ -8,10 +8,10 @@
  * row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the later
  * of each.
  */
-import { InvariantError, invariant, show } from '../core/base/error'
-import { hasSeen } from '../core/clock/causal-context'
-import { counterMax } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
+
+import { hasSeen } from '../clocks/causal-context'
+import { counterMax } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
 import {
   emptyReplicaMap,
   everyReplica,
@@ -22,9 +22,10 @@ import {
   mapOfOne,
   mapReplicas,
   type ReplicaMap,
-} from '../core/clock/replica-map'
-import type { Reader, Writer } from '../core/codec/format'
-import { readReplicaMap, writeReplicaMap } from '../core/codec/replica-map'
+} from '../clocks/replica-map'
+import type { Reader, Writer } from '../codec/format'
+import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
+import { InvariantError, invariant, show } from '../core/base/error'
 import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
 /**

@@ -9,10 +9,10 @@
  * that receives a removal has not yet seen the original change, which may have written more.
  */
 
-import { type CausalContext, hasSeen } from '../core/clock/causal-context'
-import { compareDots, type Dot, dotText } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { goneStamp, type Reader, type Writer } from '../core/codec/format'
+import { type CausalContext, hasSeen } from '../clocks/causal-context'
+import { compareDots, type Dot, dotText } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { goneStamp, type Reader, type Writer } from '../codec/format'
 import {
   type Contribution,
   type Crdt,

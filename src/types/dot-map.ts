@@ -7,8 +7,8 @@
  * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotMap).
  */
 
+import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError, show, showKind } from '../core/base/error'
-import { isWellFormed } from '../core/clock/replica-id'
 import {
   type Champ,
   champEach,

@@ -2,11 +2,11 @@
  * Reconcile and undo for counters.
  */
 
+import type { Dot } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { everyDifferentReplica, everyReplica, getOf, mapReplicas } from '../clocks/replica-map'
+import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import type { Dot } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { everyDifferentReplica, everyReplica, getOf, mapReplicas } from '../core/clock/replica-map'
-import { isPlainObject } from '../core/codec/value'
 import type { BoundedCounter, BoundedCounterState } from './bounded-counter'
 import type { Restored, Scope } from './contract'
 import {

@@ -2,10 +2,10 @@
  * Reconcile and undo for sets and maps.
  */
 
+import type { Dot } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import type { Dot } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { isPlainObject, type Json, valuesEqual } from '../core/codec/value'
 import { champEntries } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'

@@ -2,9 +2,9 @@
  * What the undo of maps, lists and trees shares: rows are restored and removed whole. See docs/internals/rows.md.
  */
 
-import { emptyContext } from '../core/clock/causal-context'
-import { compareDots, counterMax, type Dot, dotText } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
+import { emptyContext } from '../clocks/causal-context'
+import { compareDots, counterMax, type Dot, dotText } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
 import type { AnyCrdt, FacetsOf, Restored, Scope } from './contract'
 import { removeLive } from './dot-fun'
 import { holds } from './facets-shared'

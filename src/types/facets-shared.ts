@@ -2,9 +2,9 @@
  * The facets of dot stores and products. Built-in and custom types compose their facets from these.
  */
 
-import { emptyContext } from '../core/clock/causal-context'
-import type { Dot } from '../core/clock/dot'
-import { valuesEqual } from '../core/codec/value'
+import { emptyContext } from '../clocks/causal-context'
+import type { Dot } from '../clocks/dot'
+import { valuesEqual } from '../codec/value'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf, Restored, Scope, State } from './contract'

@@ -2,9 +2,9 @@
  * Reconcile and undo for registers, flags and presence.
  */
 
+import { compareDots } from '../clocks/dot'
+import { type Json, valuesEqual } from '../codec/value'
 import { InvariantError, invariant, show } from '../core/base/error'
-import { compareDots } from '../core/clock/dot'
-import { type Json, valuesEqual } from '../core/codec/value'
 import type { Crdt } from './contract'
 import type { DotSet } from './dot-fun'
 import { dotFunFacets, type EditFacets, restore } from './facets-shared'

@@ -6,9 +6,10 @@
  *
  * Source: Baquero, Almeida, Cunha & Ferreira, "Composition in state-based CRDTs" (Bulletin of EATCS 123, 2017).
  */
+
+import { checkValue } from '../codec/check-value'
+import { isPlainObject, recordOf, type Storable, valuesEqual } from '../codec/value'
 import { show } from '../core/base/error'
-import { checkValue } from '../core/codec/check-value'
-import { isPlainObject, recordOf, type Storable, valuesEqual } from '../core/codec/value'
 import { compareKeys, type Scalar } from '../core/collections/key'
 import type { Crdt, Scope } from './contract'
 import { refuse, storedValue } from './plain'

@@ -2,8 +2,8 @@
  * Describes types as plain data, so that other versions of a program can read their bytes.
  */
 
+import { isWellFormed } from '../clocks/replica-id'
 import { memoByIdentity } from '../core/base/memo'
-import { isWellFormed } from '../core/clock/replica-id'
 import type { AnyCrdt } from './contract'
 import { isStruct, shapeOf } from './shape'
 

@@ -2,9 +2,9 @@
  * Joins a delta into a dot store of many entries, such as the slots of all peers or the moves of a busy tree node.
  */
 
-import { compareDots, type Dot } from '../core/clock/dot'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { countReplicas } from '../core/clock/replica-map'
+import { compareDots, type Dot } from '../clocks/dot'
+import type { ReplicaId } from '../clocks/replica-id'
+import { countReplicas } from '../clocks/replica-map'
 import { countLeading, spliced } from '../core/collections/search'
 import { type Seen, touchesOnlyNamed } from './contract'
 import { type DotFun, joinDotFuns } from './dot-fun'

@@ -1,8 +1,8 @@
 /** A map from strings to plain values in which the last `set` or `delete` of a key wins. */
 
+import { hasSeen } from '../clocks/causal-context'
+import type { Json, Storable } from '../codec/value'
 import { once } from '../core/base/memo'
-import { hasSeen } from '../core/clock/causal-context'
-import type { Json, Storable } from '../core/codec/value'
 import { champEntries, champGet } from '../core/collections/champ'
 import { mapView } from './champ-view'
 import type { Crdt } from './contract'

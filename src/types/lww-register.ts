@@ -1,7 +1,7 @@
 /** A register in which the last write wins. Timestamps only decide between concurrent writes. */
-import { type CausalContext, hasSeen } from '../core/clock/causal-context'
-import { checkValue } from '../core/codec/check-value'
-import type { Storable } from '../core/codec/value'
+import { type CausalContext, hasSeen } from '../clocks/causal-context'
+import { checkValue } from '../codec/check-value'
+import type { Storable } from '../codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'

@@ -4,7 +4,7 @@
  * Writes wait until something else uses the change. If many have waited, their trie is built at once.
  */
 
-import { compareDots } from '../core/clock/dot'
+import { compareDots } from '../clocks/dot'
 import { champGet, champSingle, champUpdate } from '../core/collections/champ'
 import { buildChamp } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'

@@ -1,6 +1,6 @@
 /** A map from strings to plain values that keeps all concurrent writes of a key. */
 
-import type { Json, Storable } from '../core/codec/value'
+import type { Json, Storable } from '../codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'

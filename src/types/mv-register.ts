@@ -1,8 +1,9 @@
 /**
  * A register that keeps every concurrent write, so that the application decides.
  */
+
+import type { Json, Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import type { Json, Storable } from '../core/codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'

@@ -6,8 +6,8 @@
  * and outline follow, 1 for the same if the writer has two types under that name, else 2 + its index in the order of first use.
  */
 
+import type { RecordWriter, Writer } from '../codec/format'
 import { memoByIdentity } from '../core/base/memo'
-import type { RecordWriter, Writer } from '../core/codec/format'
 import { carriedIn, compareFields, type FieldState } from './carried'
 import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'

@@ -1,6 +1,6 @@
 /** A map from strings to replicated children. A delete removes only the edits that it has seen. */
 
-import { emptyContext } from '../core/clock/causal-context'
+import { emptyContext } from '../clocks/causal-context'
 import { mapView } from './champ-view'
 import { type ConflictRule, conflictRule, type RowOptions } from './conflict-rule'
 import {

@@ -4,8 +4,9 @@
  * It keeps the dots of its writes although a maximum needs none: under a removed key only the writes that the remover had
  * seen go away, and then a write that went less far has to show again.
  */
+
+import { checkValue } from '../codec/check-value'
 import { invariant, show } from '../core/base/error'
-import { checkValue } from '../core/codec/check-value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 

@@ -2,11 +2,12 @@
  * Plain next values for `reconcile`: which shape is which, and where they differ from what is there.
  *
  * The facets of types share this, so that each wrong shape is refused in one way, and parts that are the very object
- * that the view holds are not looked into. Left out: the values that registers hold, see `core/codec/value.ts`.
+ * that the view holds are not looked into. Left out: the values that registers hold, see `codec/value.ts`.
  */
+
+import { checkValue } from '../codec/check-value'
+import { isPlainObject } from '../codec/value'
 import { InvariantError, show, showKind } from '../core/base/error'
-import { checkValue } from '../core/codec/check-value'
-import { isPlainObject } from '../core/codec/value'
 import type { Scalar } from '../core/collections/key'
 import type { KeyOf } from './contract'
 

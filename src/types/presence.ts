@@ -1,12 +1,13 @@
 /**
  * Who is here, and with what: one slot for each writer, which only the writer itself fills.
  */
+
+import { hlcTick, type Stamp, stamp } from '../clocks/hlc'
+import type { ReplicaId } from '../clocks/replica-id'
+import { checkValue } from '../codec/check-value'
+import { frozenMap } from '../codec/frozen-map'
+import type { Json, Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import { hlcTick, type Stamp, stamp } from '../core/clock/hlc'
-import type { ReplicaId } from '../core/clock/replica-id'
-import { checkValue } from '../core/codec/check-value'
-import { frozenMap } from '../core/codec/frozen-map'
-import type { Json, Storable } from '../core/codec/value'
 import { countLeading } from '../core/collections/search'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'

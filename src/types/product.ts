@@ -5,7 +5,7 @@
  * 2018), section 4.
  */
 
-import type { CausalContext } from '../core/clock/causal-context'
+import type { CausalContext } from '../clocks/causal-context'
 import { type AnyCrdt, type Crdt, keepsShared, type Scope, scopeAt } from './contract'
 
 /** The states of a product's children, in order. If all are empty, it is the product's `bottom` object. */

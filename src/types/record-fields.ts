@@ -2,10 +2,10 @@
  * Treats the declared and the carried fields of a record alike, so that undo does the same in every version of a program.
  */
 
+import { emptyContext } from '../clocks/causal-context'
+import { type Dot, dotText } from '../clocks/dot'
+import { aheadIn } from '../codec/hash-writer'
 import { InvariantError } from '../core/base/error'
-import { emptyContext } from '../core/clock/causal-context'
-import { type Dot, dotText } from '../core/clock/dot'
-import { aheadIn } from '../core/codec/hash-writer'
 import { type CarriedField, carriedIn, compareFields, type FieldState, withCarried } from './carried'
 import { type AnyCrdt, childScope, type FacetsOf, type Restored, type Scope } from './contract'
 import { type ProductState, partScope } from './product'

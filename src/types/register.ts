@@ -4,10 +4,10 @@
  * It keeps nothing of the others, so a write cannot be taken back to show what was there before: a lattice. It is for data
  * whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
  */
-import { hasSeen } from '../core/clock/causal-context'
-import { compareDots } from '../core/clock/dot'
-import { checkValue } from '../core/codec/check-value'
-import type { Storable } from '../core/codec/value'
+import { hasSeen } from '../clocks/causal-context'
+import { compareDots } from '../clocks/dot'
+import { checkValue } from '../codec/check-value'
+import type { Storable } from '../codec/value'
 import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'

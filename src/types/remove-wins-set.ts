@@ -1,6 +1,6 @@
 /** A set in which a delete wins over a concurrent add. */
 
-import { hasSeen } from '../core/clock/causal-context'
+import { hasSeen } from '../clocks/causal-context'
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'

@@ -1,7 +1,7 @@
 /**
  * A counter that goes up and down, and whose counts can be taken away by who has seen them.
  */
-import { emptyReplicaMap } from '../core/clock/replica-map'
+import { emptyReplicaMap } from '../clocks/replica-map'
 import { type Crdt, emitClear } from './contract'
 import { addCount, type CounterRow, type CounterState, checkStep, clearRows, counterType } from './counter-rows'
 

@@ -4,9 +4,9 @@
  * Without `onConflict` it holds only the dots that created the row. With it, edits leave a mark too, and a deletion only hides the row.
  */
 
-import { hasSeen } from '../core/clock/causal-context'
-import { compareDots, type Dot, isCounter } from '../core/clock/dot'
-import type { Reader, Writer } from '../core/codec/format'
+import { hasSeen } from '../clocks/causal-context'
+import { compareDots, type Dot, isCounter } from '../clocks/dot'
+import type { Reader, Writer } from '../codec/format'
 import { type ConflictRule, marking } from './conflict-rule'
 import type { AnyCausalCrdt, Horizon, Scope } from './contract'
 import { type DotEntry, dotEntry, isLive, liveEntries, replacing } from './dot-fun'

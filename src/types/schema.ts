@@ -6,9 +6,10 @@
  *
  * Source: the Standard Schema specification, version 1 (standardschema.dev), of which this is the part that is needed.
  */
+
+import { checkValue } from '../codec/check-value'
 import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import { checkValue } from '../core/codec/check-value'
 
 /** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
 export interface StandardSchema<Output = unknown> {

@@ -2,9 +2,9 @@
  * A record with a fixed set of named children, each of its own type.
  */
 
+import type { Reader } from '../codec/format'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import type { Reader } from '../core/codec/format'
 import type { CarriedField } from './carried'
 import { admitCarried, carriedIn, carryingParts, withCarried, writeIfNamed } from './carried'
 import type { FieldReader, Schemas } from './contract'

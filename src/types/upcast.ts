@@ -4,8 +4,8 @@
  * Only the view differs. Stored values are not rewritten, because every replica would do so and each write would be a change.
  */
 
+import { valuesEqual } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import { valuesEqual } from '../core/codec/value'
 import { mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
 import { hiddenIn } from './view-source'

@@ -15,9 +15,9 @@ import {
   rangeContext,
   subtractContexts,
   versionOf,
-} from '../../src/core/clock/causal-context'
-import { counterMax, type Dot, dotText } from '../../src/core/clock/dot'
-import { replicaId } from '../../src/core/clock/replica-id'
+} from '../../src/clocks/causal-context'
+import { counterMax, type Dot, dotText } from '../../src/clocks/dot'
+import { replicaId } from '../../src/clocks/replica-id'
 
 const ids = ['alice', 'bob', '__proto__'].map(name => replicaId(name))
 const dots: fc.Arbitrary<readonly Dot[]> = fc.array(

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { compareDots, counterMax, type Dot, dot, dotText, isCounter } from '../../src/clocks/dot'
 import { InvariantError } from '../../src/core/base/error'
-import { compareDots, counterMax, type Dot, dot, dotText, isCounter } from '../../src/core/clock/dot'
 
 describe('a dot', () => {
   test('is a replica id and a counter from 1 to 2^50 - 1', () => {

@@ -11,8 +11,8 @@ import {
   itcReceive,
   itcSeed,
   itcSend,
-} from '../../src/core/clock/interval-tree-clock'
-import { itcText, parseItc } from '../../src/core/clock/interval-tree-text'
+} from '../../src/clocks/interval-tree-clock'
+import { itcText, parseItc } from '../../src/clocks/interval-tree-text'
 import { deepFreeze, orderOf } from './history'
 
 interface Holder {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { hlcAhead, hlcParts, hlcReceive, hlcTick, type Stamp, stamp, stampMax } from '../../src/core/clock/hlc'
-import { lamportReceive, lamportTick, lamportTime } from '../../src/core/clock/lamport'
+import { hlcAhead, hlcParts, hlcReceive, hlcTick, type Stamp, stamp, stampMax } from '../../src/clocks/hlc'
+import { lamportReceive, lamportTick, lamportTime } from '../../src/clocks/lamport'
 import { eventHistory, runHistory } from './history'
 
 const exhausted = expect.objectContaining({ code: 'clock-exhausted' })

@@ -3,9 +3,8 @@
  */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { heapPart } from '../../src/core/base/heap-size'
-import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../src/core/clock/causal-context'
-import { type ReplicaId, replicaId } from '../../src/core/clock/replica-id'
+import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../src/clocks/causal-context'
+import { type ReplicaId, replicaId } from '../../src/clocks/replica-id'
 import {
   countReplicas,
   eachReplica,
@@ -19,8 +18,9 @@ import {
   type ReplicaMap,
   replicaMapOf,
   setOf,
-} from '../../src/core/clock/replica-map'
-import type { Node } from '../../src/core/clock/replica-tree'
+} from '../../src/clocks/replica-map'
+import type { Node } from '../../src/clocks/replica-tree'
+import { heapPart } from '../../src/core/base/heap-size'
 
 const names = Array.from({ length: 3000 }, (_, i) => replicaId(`page-${(i * 7919) % 3000}`))
 const larger = (a: number, b: number) => (b > a ? b : a)

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { dot } from '../../src/core/clock/dot'
+import { dot } from '../../src/clocks/dot'
 import {
   isStable,
   joinMatrices,
@@ -8,10 +8,10 @@ import {
   matrixClock,
   matrixUpdate,
   stableVector,
-} from '../../src/core/clock/matrix-clock'
-import { type ReplicaId, replicaId } from '../../src/core/clock/replica-id'
-import { emptyReplicaMap } from '../../src/core/clock/replica-map'
-import { counterOf, versionLeq, versionVector } from '../../src/core/clock/version-vector'
+} from '../../src/clocks/matrix-clock'
+import { type ReplicaId, replicaId } from '../../src/clocks/replica-id'
+import { emptyReplicaMap } from '../../src/clocks/replica-map'
+import { counterOf, versionLeq, versionVector } from '../../src/clocks/version-vector'
 import { deepFreeze } from './history'
 
 const ids = ['alice', 'bob', 'carol'].map(name => replicaId(name))

@@ -1,13 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { isReplicaId, isWellFormed, replicaId, replicaIdLengthMax, replicaIdParts } from '../../src/clocks/replica-id'
 import { InvariantError } from '../../src/core/base/error'
-import {
-  isReplicaId,
-  isWellFormed,
-  replicaId,
-  replicaIdLengthMax,
-  replicaIdParts,
-} from '../../src/core/clock/replica-id'
 
 const most = 2 ** 53 - 1
 

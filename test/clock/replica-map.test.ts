@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { replicaId } from '../../src/core/clock/replica-id'
+import { replicaId } from '../../src/clocks/replica-id'
 import {
   emptyReplicaMap,
   getOf,
@@ -9,7 +9,7 @@ import {
   type ReplicaMap,
   replicaMapOf,
   setOf,
-} from '../../src/core/clock/replica-map'
+} from '../../src/clocks/replica-map'
 
 const ids = ['__proto__', 'a', 'a#2', 'b', 'constructor', 'z'].map(name => replicaId(name))
 const entries = fc.array(fc.tuple(fc.constantFrom(...ids), fc.integer({ min: 1, max: 5 })), { maxLength: 10 })

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { countRuns, inRuns, type Runs, subtractRuns, uniteRuns } from '../../src/core/clock/causal-context'
-import { counterMax } from '../../src/core/clock/dot'
+import { countRuns, inRuns, type Runs, subtractRuns, uniteRuns } from '../../src/clocks/causal-context'
+import { counterMax } from '../../src/clocks/dot'
 
 /** A set of counters in a small range, so that gaps, touching runs and overlaps are frequent. */
 const counters = fc.uniqueArray(fc.integer({ min: 1, max: 24 }), { maxLength: 24 }).map(list => new Set(list))

@@ -1,14 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { replicaId } from '../../src/core/clock/replica-id'
-import { replicaMapOf } from '../../src/core/clock/replica-map'
-import {
-  compareVectorClocks,
-  vectorClock,
-  vectorClockReceive,
-  vectorClockTick,
-} from '../../src/core/clock/vector-clock'
-import { versionVector } from '../../src/core/clock/version-vector'
+import { replicaId } from '../../src/clocks/replica-id'
+import { replicaMapOf } from '../../src/clocks/replica-map'
+import { compareVectorClocks, vectorClock, vectorClockReceive, vectorClockTick } from '../../src/clocks/vector-clock'
+import { versionVector } from '../../src/clocks/version-vector'
 import { deepFreeze, eventHistory, orderOf, runHistory } from './history'
 
 const ids = ['alice', 'bob', '__proto__'].map(name => replicaId(name))

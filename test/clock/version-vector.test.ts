@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { InvariantError } from '../../src/core/base/error'
-import { counterMax } from '../../src/core/clock/dot'
-import { replicaId } from '../../src/core/clock/replica-id'
+import { counterMax } from '../../src/clocks/dot'
+import { replicaId } from '../../src/clocks/replica-id'
 import {
   compareVersions,
   counterOf,
@@ -10,7 +9,8 @@ import {
   type VersionVector,
   versionLeq,
   versionVector,
-} from '../../src/core/clock/version-vector'
+} from '../../src/clocks/version-vector'
+import { InvariantError } from '../../src/core/base/error'
 
 const vectors: fc.Arbitrary<VersionVector> = fc
   .dictionary(fc.constantFrom('alice', 'bob', 'carol', '__proto__'), fc.integer({ min: 1, max: 4 }))

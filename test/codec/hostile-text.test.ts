@@ -3,7 +3,7 @@
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { packer } from '../../src/core/codec/pack'
+import { packer } from '../../src/codec/pack'
 import {
   DecodeError,
   type Delta,

@@ -23,10 +23,10 @@ import {
   tree,
 } from 'meldkit'
 import { expect, test } from 'vitest'
+import { uint32At } from '../../src/codec/checksum'
+import { seal } from '../../src/codec/envelope'
+import type { MemoryLimits } from '../../src/codec/format'
 import { heapSize } from '../../src/core/base/heap-size'
-import { uint32At } from '../../src/core/codec/checksum'
-import { seal } from '../../src/core/codec/envelope'
-import type { MemoryLimits } from '../../src/core/codec/format'
 import { versionPairs } from '../../src/lab/laws/version-pairs'
 import { layoutOfAll, parseDescription } from '../../src/node/schema/description'
 import { layoutOf, outlineOf, recordDepthMax } from '../../src/types/layout'

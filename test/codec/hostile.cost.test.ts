@@ -152,7 +152,7 @@ describe('a large hostile message', () => {
     }
     expect(outcome).toMatch(/^(accepted|limit|malformed|non-canonical|truncated)$/)
     expect(steps / message.length).toBeLessThan(200)
-    // The multiple that src/core/codec/byte-reader.ts states.
+    // The multiple that src/codec/byte-reader.ts states.
     expect(growth).toBeLessThan(128)
     expect(kept === undefined).toBe(outcome !== 'accepted')
   })

@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { byteReader } from '../../src/core/codec/byte-reader'
-import { goneStamp } from '../../src/core/codec/format'
+import { byteReader } from '../../src/codec/byte-reader'
+import { goneStamp } from '../../src/codec/format'
 import {
   compareDots,
   dotText,

@@ -1,8 +1,8 @@
 // Packing takes steps in proportion to the size, also of what repeats.
 
 import { expect, test } from 'vitest'
-import { pack } from '../../src/core/codec/pack'
-import { unpack } from '../../src/core/codec/unpack'
+import { pack } from '../../src/codec/pack'
+import { unpack } from '../../src/codec/unpack'
 import { growth } from '../support/steps'
 import { random, repeated, tiled } from './pack-samples'
 

@@ -3,9 +3,9 @@
 import { deflateRawSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { codeLengths, pack } from '../../src/core/codec/pack'
-import { chains, parse, skim } from '../../src/core/codec/pack-match'
-import { unpack } from '../../src/core/codec/unpack'
+import { codeLengths, pack } from '../../src/codec/pack'
+import { chains, parse, skim } from '../../src/codec/pack-match'
+import { unpack } from '../../src/codec/unpack'
 import { byDepth, isDeep } from '../support/depth'
 import { column, noise, prose, random, repeated } from './pack-samples'
 

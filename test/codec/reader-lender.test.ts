@@ -2,8 +2,8 @@
 
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
-import { byteReader, readerLender } from '../../src/core/codec/byte-reader'
-import { byteWriter } from '../../src/core/codec/byte-writer'
+import { byteReader, readerLender } from '../../src/codec/byte-reader'
+import { byteWriter } from '../../src/codec/byte-writer'
 
 const bytesOf = (...numbers: readonly number[]): Uint8Array => {
   const writer = byteWriter()

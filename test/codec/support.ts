@@ -1,11 +1,11 @@
 // What hostile input is tried with: frames with a right checksum around any body, and the one question about answers.
 
 import { expect } from 'vitest'
-import { isWellFormed } from '../../src/core/clock/replica-id'
-import { packMin } from '../../src/core/codec/byte-format'
-import { byteReader } from '../../src/core/codec/byte-reader'
-import { byteWriter } from '../../src/core/codec/byte-writer'
-import { checksum } from '../../src/core/codec/checksum'
+import { isWellFormed } from '../../src/clocks/replica-id'
+import { packMin } from '../../src/codec/byte-format'
+import { byteReader } from '../../src/codec/byte-reader'
+import { byteWriter } from '../../src/codec/byte-writer'
+import { checksum } from '../../src/codec/checksum'
 import {
   type AnyCrdt,
   DecodeError,

@@ -27,7 +27,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byteWriter } from '../../src/core/codec/byte-writer'
+import { byteWriter } from '../../src/codec/byte-writer'
 import { decodeFault, framed } from '../codec/support'
 
 const Before = openStruct({ tags: addWinsSet<string>(), title: lwwRegister('') })

@@ -13,11 +13,11 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { getProseMirror, setProseMirror } from 'meldkit/document/prosemirror'
 import { open } from 'meldkit/store'
 import { onTestFinished } from 'vitest'
-import { type DocumentOptions, documentOf } from '../../src/document/access'
 import type { TextHandle } from '../../src/edit/adapter'
 import { compact, objectUnit, type Shape, type Values } from '../../src/edit/blocks'
 import type { Span } from '../../src/edit/blocks-lines'
 import { linesOf, type Tree } from '../../src/edit/blocks-tree'
+import { type DocumentOptions, documentOf } from '../../src/edit/document/access'
 
 export const extensions = [
   StarterKit,

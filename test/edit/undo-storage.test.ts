@@ -6,7 +6,7 @@ import { undoOf } from 'meldkit/edit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { RecordChange, Storage, StorageSession, Store } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
-import { checksum, putUint32 } from '../../src/core/codec/checksum'
+import { checksum, putUint32 } from '../../src/codec/checksum'
 import { modelEditor } from './model-editor'
 import { append, fakePage, inWorld, Shop, stackOf, storageWith, undoRecords, type World } from './undo-support'
 

@@ -7,7 +7,7 @@ import { expect } from 'vitest'
 import { fieldOf } from '../../src/edit/field'
 import { undoStackOf } from '../../src/edit/undo-stack'
 import { features } from '../../src/store/features'
-import type { PageEvents } from '../../src/store/page-events'
+import type { PageEvents } from '../../src/store/persistence/page-events'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 export const Shop = {

@@ -33,7 +33,7 @@ import {
 import { added, evolve, retyped } from 'meldkit/schema'
 import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { seeding } from '../../src/initial/seeding'
+import { seeding } from '../../src/schema/initial/seeding'
 import { Row, templates } from './support'
 
 const Doc = struct(templates)

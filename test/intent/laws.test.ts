@@ -2,7 +2,7 @@
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { dotText } from '../../src/core/clock/dot'
+import { dotText } from '../../src/clocks/dot'
 import { champUpdate } from '../../src/core/collections/champ'
 import { deletedName, type MarkEntry, opsOf, standInName } from '../../src/types/sequences/rich-text/mark-op'
 import type { DocumentTools } from '../../src/types/sequences/rich-text/rich-lines'

@@ -1,7 +1,7 @@
 // What both ends of a connection remember is not said again.
 
 import { expect, test } from 'vitest'
-import type { ReplicaId } from '../../src/core/clock/replica-id'
+import type { ReplicaId } from '../../src/clocks/replica-id'
 import { lastShort } from '../../src/node/wire/connection-codec'
 import type { NodeMessage } from './support/full-node'
 import { connectionCodec } from './support/full-node'

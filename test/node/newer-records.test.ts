@@ -3,7 +3,7 @@
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, openStruct, pnCounter, register, strong, view } from 'meldkit' // biome-ignore format: one line
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
-import { seal } from '../../src/core/codec/envelope'
+import { seal } from '../../src/codec/envelope'
 import { status } from '../../src/node/status'
 import { open } from '../../src/store/index'
 import { fingerprintOf } from '../../src/types/shape'

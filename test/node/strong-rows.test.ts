@@ -10,8 +10,8 @@ import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
 import type { StrongAcceptor } from '../../src/guarantees/strong/state'
 import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/state-diff'
 import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
-import { ballotOf } from '../../src/quorum/ballot'
-import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/cas-state'
+import { ballotOf } from '../../src/quorum/protocols/ballot'
+import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { decodeMessage, encodeMessage, type NodeEffect, node } from './support/full-node'
 
 type State = CasState<RegisterValue>

@@ -15,7 +15,7 @@ import type { NodeMessage } from '../../src/node/node-message'
 import type { MessageCodec, Part } from '../../src/node/part'
 import { filterOf } from '../../src/node/rows/filter'
 import { decodeMessage, encodeMessage } from '../../src/node/wire/wire'
-import { ballotOf } from '../../src/quorum/ballot'
+import { ballotOf } from '../../src/quorum/protocols/ballot'
 import { node } from './support/full-node'
 
 const Seats = lwwMap<string>()

@@ -1,8 +1,8 @@
 // A ledger arrives before its dots, so it can list missing dots that its version has not seen.
 
 import { expect, test } from 'vitest'
-import { rangeContext } from '../../src/core/clock/causal-context'
-import { replicaId } from '../../src/core/clock/replica-id'
+import { rangeContext } from '../../src/clocks/causal-context'
+import { replicaId } from '../../src/clocks/replica-id'
 import { noFields } from '../../src/node/field-set'
 import { agree, announced, canCombine, joinLedgers } from '../../src/node/outbox/agreement'
 import { emptyLedger, missingIn } from '../../src/node/outbox/ledger'

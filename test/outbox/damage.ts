@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
-import { checksum, putUint32 } from '../../src/core/codec/checksum'
+import { checksum, putUint32 } from '../../src/codec/checksum'
 
 /** Each replaces some bytes by others. Its position is in thousandths of the length. */
 export const splices = fc.array(

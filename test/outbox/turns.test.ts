@@ -1,7 +1,7 @@
 // Servers on a relay engine take turns to decide about the same change.
 
 import { describe, expect, test } from 'vitest'
-import { emptyContext, rangeContext } from '../../src/core/clock/causal-context'
+import { emptyContext, rangeContext } from '../../src/clocks/causal-context'
 import { mustWait, type Turns, withOldHold, withTurn } from '../../src/guarantees/eventual/engine-holds'
 import { story, variants } from './stories'
 

@@ -3,8 +3,8 @@
 import fc from 'fast-check'
 import { contextOf, DecodeError, joinTokens, joinVersions, replicaId, sessionToken, versionVector } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { fromBase64Url, toBase64Url } from '../../src/core/codec/base64url'
-import { tokenOf, writersMissing } from '../../src/guarantees/session/token'
+import { fromBase64Url, toBase64Url } from '../../src/codec/base64url'
+import { tokenOf, writersMissing } from '../../src/schema/fields/session-token'
 
 const counterMost = 2 ** 50 - 1
 const ids = ['a', 'b', 'b#1', 'b#9007199254740991', 'é', 'z'].map(name => replicaId(name))
@@ -70,8 +70,8 @@ describe('text that is no token is refused with one kind of error', () => {
   })
 
   test('with a right checksum and wrong content', async () => {
-    const { checksum } = await import('../../src/core/codec/checksum')
-    const { putUint32 } = await import('../../src/core/codec/checksum')
+    const { checksum } = await import('../../src/codec/checksum')
+    const { putUint32 } = await import('../../src/codec/checksum')
     const sealed = (...body: number[]) => {
       const bytes = new Uint8Array([...body, 0, 0, 0, 0])
       putUint32(bytes, body.length, checksum(bytes, 0, body.length, 1))

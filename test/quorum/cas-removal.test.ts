@@ -3,14 +3,19 @@
 import { type Outcome, operationId } from 'meldkit'
 import { runSchedule, scheduleOf, simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
-import { type AcceptorsState, acceptors, type RegisterAnswer, type RegisterAsk } from '../../src/quorum/acceptors'
-import { casDelete, casPut } from '../../src/quorum/cas-changes'
-import type { CasAnswer, CasOptions } from '../../src/quorum/cas-operation'
-import { casChange, casRead } from '../../src/quorum/cas-paxos'
-import { casRemove } from '../../src/quorum/cas-removal'
-import type { CasChange } from '../../src/quorum/cas-state'
-import { joint } from '../../src/quorum/joint'
-import { type KeyedAsk, keyedOperation } from '../../src/quorum/keyed'
+import {
+  type AcceptorsState,
+  acceptors,
+  type RegisterAnswer,
+  type RegisterAsk,
+} from '../../src/quorum/protocols/acceptors'
+import { casDelete, casPut } from '../../src/quorum/protocols/cas-changes'
+import type { CasAnswer, CasOptions } from '../../src/quorum/protocols/cas-operation'
+import { casChange, casRead } from '../../src/quorum/protocols/cas-paxos'
+import { casRemove } from '../../src/quorum/protocols/cas-removal'
+import type { CasChange } from '../../src/quorum/protocols/cas-state'
+import { type KeyedAsk, keyedOperation } from '../../src/quorum/protocols/keyed'
+import { joint } from '../../src/quorum/systems/joint'
 import { byDepth, isLong } from '../support/depth'
 import { removalMutants, removalSafe } from './mutants/cas-removal'
 import { type Played, play, table } from './support/by-hand'

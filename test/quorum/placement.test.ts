@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { movedFraction, type Placement, type PlacementMember, placement, preferenceList, replicasOf } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type KeyHash, keyHash, pairHash } from '../../src/quorum/key-hash'
+import { type KeyHash, keyHash, pairHash } from '../../src/quorum/systems/key-hash'
 import { byDepth } from '../support/depth'
 import { naivePreferenceList, type PlacementRules, placementMutants } from './mutants/placement'
 

@@ -4,7 +4,7 @@
 import { StrictMode } from 'react'
 import { test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { useField, useReadOnly } from '../../src/react/index'
+import { useField, useReadOnly } from '../../src/frameworks/react/index'
 import { doing, openShop, show, shows } from './support'
 
 test('a page follows the stock, stops calling it current when it is cut off, and turns read-only', async () => {

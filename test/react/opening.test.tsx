@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest'
 import { Cart } from '../../examples/next/cart'
 import { ShopProvider } from '../../examples/next/shop'
 import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
-import { useField, useStatus, useView } from '../../src/react/index'
+import { useField, useStatus, useView } from '../../src/frameworks/react/index'
 import { html } from './support'
 
 test('the server opens nothing, and renders a placeholder', () => {

@@ -3,8 +3,8 @@
 
 import { Component, type ReactNode, StrictMode } from 'react'
 import { expect, test, vi } from 'vitest'
+import { type Asked, useOutcome } from '../../src/frameworks/react/index'
 import { failed, type Outcome, ok } from '../../src/index'
-import { type Asked, useOutcome } from '../../src/react/index'
 import { doing, openShop, show, shows } from './support'
 
 interface Question {

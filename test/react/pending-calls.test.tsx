@@ -5,7 +5,7 @@ import { renderToString } from 'react-dom/server'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { memoryStorage } from '../../src/adapters/storage/memory'
-import { usePendingCalls } from '../../src/react/index'
+import { usePendingCalls } from '../../src/frameworks/react/index'
 import { action, actionsOf, callsOf } from '../../src/store/index'
 import { doing, openShop, Shop, show, shows } from './support'
 

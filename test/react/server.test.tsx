@@ -4,7 +4,7 @@
 import { eventual, lwwMap } from 'meldkit'
 import { open, type Store } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Hydration, useField, useOutcome, useStatus, useView } from '../../src/react/index'
+import { Hydration, useField, useOutcome, useStatus, useView } from '../../src/frameworks/react/index'
 import { html, openShop, type ShopStore, shows, takeOver } from './support'
 
 function Page({ shop }: { shop: ShopStore }) {

@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { undoOf } from '../../src/edit/index'
-import { useUndo } from '../../src/react/index'
+import { useUndo } from '../../src/frameworks/react/index'
 import { doing, html, openShop, takeOver } from './support'
 
 test('useUndo hydrates without steps, then follows the history', async () => {

@@ -1,8 +1,8 @@
 // Writes the records with which release 0ea9a66 retired writers, and set versions of another edition aside.
 
 import { type AnyCrdt, type Delta, encode, merge, type ReplicaId, replicaId } from 'meldkit'
-import { rangeContext } from '../../src/core/clock/causal-context'
-import { emptyReplicaMap, getOf, mapReplicas, type ReplicaMap, setOf } from '../../src/core/clock/replica-map'
+import { rangeContext } from '../../src/clocks/causal-context'
+import { emptyReplicaMap, getOf, mapReplicas, type ReplicaMap, setOf } from '../../src/clocks/replica-map'
 import { isSummary } from '../../src/node/old-storage/edition'
 import { recordKey } from '../../src/node/replicated/disk'
 import { placesOf, withPlace } from '../../src/node/sync/leaf-fields'

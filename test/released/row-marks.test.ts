@@ -14,7 +14,7 @@ import {
   tree,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { seal } from '../../src/core/codec/envelope'
+import { seal } from '../../src/codec/envelope'
 import { fingerprintOf } from '../../src/types/shape'
 
 const Title = lwwRegister('')

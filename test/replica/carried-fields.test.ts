@@ -39,8 +39,8 @@ import {
   why,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { versionOf } from '../../src/core/clock/causal-context'
-import { plainOf } from '../../src/core/codec/plain'
+import { versionOf } from '../../src/clocks/causal-context'
+import { plainOf } from '../../src/codec/plain'
 import { portableCodec } from '../../src/replica/portable'
 
 /** Two versions of a type, and a replica of each that holds `value`. */

@@ -19,8 +19,8 @@ import {
   view,
 } from 'meldkit'
 import { expect } from 'vitest'
-import { subtractContexts } from '../../src/core/clock/causal-context'
-import { textOf } from '../../src/core/codec/plain'
+import { subtractContexts } from '../../src/clocks/causal-context'
+import { textOf } from '../../src/codec/plain'
 import { changeInScope } from '../../src/replica/change'
 import { nextChangeOf } from '../../src/replica/next-change'
 import { deltaOf } from '../../src/replica/replica'

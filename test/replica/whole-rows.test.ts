@@ -34,7 +34,7 @@ import {
 import { evolve, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test } from 'vitest'
-import { removesOnly } from '../../src/core/codec/removal-writer'
+import { removesOnly } from '../../src/codec/removal-writer'
 import { treeWith } from '../../src/types/sequences/tree/tree'
 import { replay } from '../../src/types/sequences/tree/tree-log'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { versionOf } from '../../src/core/clock/causal-context'
+import { versionOf } from '../../src/clocks/causal-context'
 import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
 import { change } from '../../src/replica/change'
 import { compact } from '../../src/replica/compact'

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
-import { checksum, putUint32 } from '../../src/core/codec/checksum'
+import { checksum, putUint32 } from '../../src/codec/checksum'
 import { decodeRoom, encodeRoom } from '../../src/rooms/records'
 import {
   applyEntry,

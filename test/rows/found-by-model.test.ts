@@ -3,7 +3,7 @@
 import { addWinsSet, causal, eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { emptyContext } from '../../src/core/clock/causal-context'
+import { emptyContext } from '../../src/clocks/causal-context'
 import { fieldSet } from '../../src/node/field-set'
 import { withoutHidden } from '../../src/node/outbox/agreement'
 import { emptyLedger } from '../../src/node/outbox/ledger'

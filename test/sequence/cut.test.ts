@@ -2,7 +2,7 @@
 
 import { type AnyCrdt, type Delta, encode } from 'meldkit'
 import { expect, test } from 'vitest'
-import { emptyContext } from '../../src/core/clock/causal-context'
+import { emptyContext } from '../../src/clocks/causal-context'
 import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
 import { makeDelta } from '../../src/replica/replica'
 import { history, typeOf } from '../codec/golden'

@@ -24,7 +24,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { versionOf } from '../../src/core/clock/causal-context'
+import { versionOf } from '../../src/clocks/causal-context'
 import { textContent } from '../../src/types/sequences/content'
 import { sequenceParts } from '../../src/types/sequences/sequence-parts'
 import { eachSpan } from '../../src/types/sequences/span-tree'

@@ -17,7 +17,7 @@ import {
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { versionOf } from '../../src/core/clock/causal-context'
+import { versionOf } from '../../src/clocks/causal-context'
 
 test.each<[string, AnyCrdt, (letters: string) => unknown]>([
   ['text', text(), letters => letters],

@@ -22,8 +22,8 @@ import {
   versionOf,
   view,
 } from 'meldkit'
+import { emptyContext } from '../../src/clocks/causal-context'
 import { randomFrom, randomInt } from '../../src/core/base/random'
-import { emptyContext } from '../../src/core/clock/causal-context'
 import { deletion, insertion, type Sequence, type SequenceEdit, together, visible } from './naive-fugue'
 
 // biome-ignore lint/suspicious/noExplicitAny: the mutators and views of several types

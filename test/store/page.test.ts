@@ -7,7 +7,7 @@ import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/me
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { addWinsSet, causal, eventual, pnCounter, presence, register, strong, weak } from '../../src/index'
 import { open, type PageEvent, type StorageSession, type Store, type StoreOptions } from '../../src/store/index'
-import { pageEvents } from '../../src/store/page-events'
+import { pageEvents } from '../../src/store/persistence/page-events'
 import { fakeLocks } from '../support/locks'
 import { fakePage, ownTime, until } from './support'
 

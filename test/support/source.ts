@@ -7,7 +7,7 @@ import ts from 'typescript'
 export const root = fileURLToPath(new URL('../../', import.meta.url))
 
 export interface Source {
-  /** Path from src/, with slashes: `core/clock/dot.ts`. */
+  /** Path from src/, with slashes: `clocks/dot.ts`. */
   readonly path: string
   readonly text: string
   readonly tree: ts.SourceFile

@@ -2,7 +2,7 @@
 
 import { equal, type ListEdit, list, lwwMap, type TextEdit, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import type { Writer } from '../../src/core/codec/format'
+import type { Writer } from '../../src/codec/format'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { network } from './support/by-hand'
 

@@ -2,7 +2,7 @@
 
 import { pnCounter, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { countDots } from '../../src/core/clock/causal-context'
+import { countDots } from '../../src/clocks/causal-context'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { type Letter, network } from './support/by-hand'
 

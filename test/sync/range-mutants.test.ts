@@ -13,7 +13,7 @@ import {
   type State,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { hashWriter } from '../../src/core/codec/hash-writer'
+import { hashWriter } from '../../src/codec/hash-writer'
 import type { AnyChamp } from '../../src/core/collections/champ'
 import {
   type Assembly,

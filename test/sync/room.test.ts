@@ -2,7 +2,7 @@
 
 import { addWinsSet, change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { DecodeError } from '../../src/core/codec/decode-error'
+import { DecodeError } from '../../src/codec/decode-error'
 import { limitsOf } from '../../src/node/sync/decode-limit'
 import { decode } from '../../src/replica/encode'
 

@@ -22,7 +22,7 @@ import { open, type StoreObserver } from 'meldkit/store'
 import { telemetry } from 'meldkit/telemetry'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { instruments } from '../../src/telemetry/instruments'
+import { instruments } from '../../src/store/telemetry/instruments'
 import { withStores } from '../store/virtual-stores'
 
 class Reader extends MetricReader {

@@ -1,6 +1,7 @@
 // Hooks take what has a value at once, and nothing else.
 
 import { describe, expectTypeOf, test } from 'vitest'
+import { type Pending, useField, useOutcome, useStatus, useView } from '../../src/frameworks/react/index'
 import {
   bounded,
   eventual,
@@ -14,7 +15,6 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import { type Pending, useField, useOutcome, useStatus, useView } from '../../src/react/index'
 import type { BoundedRead, Store, StoreStatus } from '../../src/store/index'
 
 const schema = {

@@ -2,6 +2,7 @@
 
 import { useState } from 'react'
 import { describe, expectTypeOf, test } from 'vitest'
+import { useField, useView } from '../../src/frameworks/react/index'
 import {
   type Assumed,
   addWinsSet,
@@ -24,7 +25,6 @@ import {
   type Weaker,
   weak,
 } from '../../src/index'
-import { useField, useView } from '../../src/react/index'
 import type { LocalHandle, Store } from '../../src/store/index'
 
 type Size = 's' | 'm'

@@ -19,7 +19,7 @@ import {
   sum,
   view,
 } from '../../src/index'
-import { compareRanks } from '../../src/replica/views/sort-by'
+import { compareRanks } from '../../src/views/sort-by'
 import { Board, Tags } from '../replica/support'
 
 type Todo = { readonly done: boolean; readonly title: string }

@@ -6,7 +6,7 @@
  */
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
-import { placement, replicasOf } from '../../quorum/placement'
+import { placement, replicasOf } from '../../quorum/systems/placement'
 import type { CacheEngine } from '../../store/engine-adapter'
 import { answers } from './answers'
 import { type MemcachedServer, memcachedServer } from './memcached-server'

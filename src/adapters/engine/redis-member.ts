@@ -5,9 +5,9 @@
  * restarted, empty or with an older state from its disk, is a stranger and refuses everything, and so does a copy of it that has taken
  * its place. Left out: how strangers become members (`redis-members.ts`).
  */
-import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/acceptor'
-import { type Ballot, ballotOf, noBallot } from '../../quorum/ballot'
-import type { CasState } from '../../quorum/cas-state'
+import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
+import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/ballot'
+import type { CasState } from '../../quorum/protocols/cas-state'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import type { RedisArgument, RedisLink, RedisReply } from './redis-link'
 

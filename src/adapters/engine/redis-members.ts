@@ -5,7 +5,7 @@
  * under a ballot above all that were seen, and the new one promises nothing below that.
  */
 import { InvariantError } from '../../core/base/error'
-import { counts, majorityOf } from '../../quorum/counts'
+import { counts, majorityOf } from '../../quorum/systems/counts'
 import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { redisLink } from './redis-link'
 import { identity, memberKeys } from './redis-member'

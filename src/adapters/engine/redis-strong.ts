@@ -3,7 +3,7 @@
  */
 import { InvariantError } from '../../core/base/error'
 import { failed, ok } from '../../core/base/outcome'
-import { majorities } from '../../quorum/counts'
+import { majorities } from '../../quorum/systems/counts'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
 import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
 import { type RedisRegisters, redisRegisters, type Versioned } from './redis-register'

@@ -5,7 +5,7 @@
  * `sync: true`. Left out: a lock; the database below has one or the caller sees to it, see `classic-level.ts` and
  * `indexed-db.ts`.
  */
-import { checksum } from '../../core/codec/checksum'
+import { checksum } from '../../codec/checksum'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
 
 /** The part of `AbstractLevel` that the storage uses. */

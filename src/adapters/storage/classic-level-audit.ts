@@ -7,8 +7,8 @@
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { checksum } from '../../codec/checksum'
 import { lostWrites } from '../../core/base/protocol'
-import { checksum } from '../../core/codec/checksum'
 import { keySeed, type LevelLike, type LevelOperation, operationOf, valueIn } from './abstract-level'
 
 const auditKey = 'audit'

@@ -4,8 +4,9 @@
  * `meldkit_records` has the records of all storages. `meldkit_storages` counts the writes to each. A session writes only if that
  * count is the one it last saw, which fences off other connections without a lock that a crash could leave behind.
  */
+
+import { concatBytes } from '../../codec/byte-values'
 import { InvariantError, invariant, kindOf, show } from '../../core/base/error'
-import { concatBytes } from '../../core/codec/byte-values'
 import { type Storage, StorageError, type StorageSession } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 

@@ -13,7 +13,7 @@ import {
   type ElementNode,
   type LexicalNode,
 } from 'lexical'
-import { valuesEqual } from '../../core/codec/value'
+import { valuesEqual } from '../../codec/value'
 import { objectUnit, readShape, type Values } from '../blocks'
 import type { Line, Span } from '../blocks-lines'
 import { squared } from '../blocks-tables'

@@ -16,7 +16,7 @@ import {
   type LexicalNode,
   type UpdateListenerPayload,
 } from 'lexical'
-import { valuesEqual } from '../../core/codec/value'
+import { valuesEqual } from '../../codec/value'
 import { paragraph } from '../blocks'
 import { changedLines, type Line, lineAt, lineOf, lineStart, withoutFillers } from '../blocks-lines'
 import { isInlineChange, type LineRange, mirror } from '../blocks-mirror'

@@ -5,7 +5,7 @@
  */
 
 import { $getEditor, $parseSerializedNode, type LexicalNode, TEXT_TYPE_TO_FORMAT } from 'lexical'
-import type { Json } from '../../core/codec/value'
+import type { Json } from '../../codec/value'
 import { asSet, compact, isScriptUrl, type Shape, type Values } from '../blocks'
 
 /** The serialized form of a node. */

@@ -3,7 +3,7 @@
  */
 
 import { DOMSerializer, Fragment, Mark, type MarkType, type Node, type NodeType, type Schema } from 'prosemirror-model'
-import { isPlainObject, type Json, valuesEqual } from '../../core/codec/value'
+import { isPlainObject, type Json, valuesEqual } from '../../codec/value'
 import { asSet, compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
 import type { Span } from '../blocks-lines'
 

@@ -4,8 +4,8 @@
 
 import type Quill from 'quill'
 import type { Delta, Op, Parchment } from 'quill'
-import { isWellFormed } from '../../core/clock/replica-id'
-import { valuesEqual } from '../../core/codec/value'
+import { isWellFormed } from '../../clocks/replica-id'
+import { valuesEqual } from '../../codec/value'
 import { objectUnit, sharedDepth } from '../blocks'
 import { changedLines, type Line, lineOf, lineStart, sliced } from '../blocks-lines'
 import { isInlineChange, type LineRange, mirror } from '../blocks-mirror'

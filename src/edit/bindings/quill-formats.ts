@@ -4,7 +4,7 @@
 
 import type Quill from 'quill'
 import type { Op, Parchment } from 'quill'
-import type { Json } from '../../core/codec/value'
+import type { Json } from '../../codec/value'
 import {
   type Block,
   compact,

@@ -7,8 +7,8 @@
 // Importing Quill itself throws without a DOM, so its classes come from the editor.
 import type Quill from 'quill'
 import type { Delta } from 'quill'
+import { valuesEqual } from '../../codec/value'
 import { invariant } from '../../core/base/error'
-import { valuesEqual } from '../../core/codec/value'
 import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { TextSelection } from '../carets'
 import type { Changes } from '../changes'

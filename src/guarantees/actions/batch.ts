@@ -4,8 +4,8 @@
  * One batch is in flight at a time. The calls that arrive during its write form the next one.
  */
 
+import { emptyContext } from '../../clocks/causal-context'
 import { show } from '../../core/base/error'
-import { emptyContext } from '../../core/clock/causal-context'
 import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
 import { send } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'

@@ -5,8 +5,8 @@
  * A tab without the storage hands its queued calls to the other tabs, so that they survive its reload.
  */
 
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
 import type { OperationId } from '../../core/base/operation-id'
-import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
 import { champEntries, champGet, emptyChamp } from '../../core/collections/champ'
 import { cancelTimer, send, setTimer } from '../../node/effects'
 import { classes } from '../../node/node-message'

@@ -1,7 +1,7 @@
 /** The follow-ups that actions have scheduled with `later`. Each is a record until it has run, here or in another room. */
 
+import type { Json } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
-import type { Json } from '../../core/codec/value'
 import { type Champ, champDelete, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'

@@ -1,7 +1,7 @@
 /** `actionsOf` and `action`: they declare actions. A store that gets them loads `handle-host.ts`, which runs them. */
 
+import { isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
-import { isPlainObject } from '../../core/codec/value'
 import { lazy } from '../../store/lazy'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'

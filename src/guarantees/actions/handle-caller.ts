@@ -1,14 +1,14 @@
 /** Makes the calls of a store and waits for their results. A store loads this for its first call, or the first that it receives. */
 
+import type { Json } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, unknown } from '../../core/base/outcome'
-import type { Json } from '../../core/codec/value'
 import type { NodeOptions } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import type { StoreContext } from '../../store/context'
-import { newName } from '../../store/own-name'
+import { newName } from '../../store/persistence/own-name'
 import { soon } from '../../store/platform'
 import { patienceMs } from '../../store/reach'
 import type { ReachedOptions } from '../../store/receipt'

@@ -1,13 +1,13 @@
 /** `callsOf`: the typed calls of a store. It loads `handle-caller.ts`, which does the work. */
 
+import { checkValue } from '../../codec/check-value'
 import { invariant, named, show } from '../../core/base/error'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, unknown } from '../../core/base/outcome'
-import { checkValue } from '../../core/codec/check-value'
 import type { StoreContext } from '../../store/context'
 import { features } from '../../store/features'
 import type { ReachedOptions } from '../../store/receipt'
-import type { StoreStatus } from '../../store/status'
+import type { StoreStatus } from '../../store/status/status'
 import { storeContexts } from '../../store/verbs'
 import type { Subscribe } from '../../store/watchers'
 import type { Action, Actions } from './declared'

@@ -1,11 +1,11 @@
 /** The messages between a caller (`calls`) and its server (`actions`), and the formats that their records share. */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import { readContext, writeContext } from '../../codec/replica-map'
+import { sizeOfValue } from '../../codec/size-writer'
+import type { Json } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import type { CausalContext } from '../../core/clock/causal-context'
-import { readContext, writeContext } from '../../core/codec/replica-map'
-import { sizeOfValue } from '../../core/codec/size-writer'
-import type { Json } from '../../core/codec/value'
 import type { DataClass } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readText, writeText } from '../../node/wire/blobs'

@@ -1,6 +1,6 @@
 /** Writes and reads the records of calls, results and follow-ups. Each has a checksum. */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import type { NodeStart } from '../../node/node-event'
 import type { StepContext } from '../../node/part'
 import { checked, opened } from '../../node/wire/blobs'

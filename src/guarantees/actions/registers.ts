@@ -4,8 +4,8 @@ import type { NodeState } from '../../node/node-state'
 import { bytesOf, messageBytesDefault } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import type { Replica } from '../../replica/replica'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
+import { view } from '../../views/view'
 import {
   type OpenField,
   openField,

@@ -1,8 +1,8 @@
 /** Runs one action on a draft of all fields. An action that throws leaves the draft as it was. */
 
+import { checkValue } from '../../codec/check-value'
+import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
-import { checkValue } from '../../core/codec/check-value'
-import { isPlainObject, type Json } from '../../core/codec/value'
 import { classes, type DataClass } from '../../node/node-message'
 import { writerIn } from '../../node/replicated/class-data'
 import { elsewhere, sizeProblem } from '../../node/replicated/memory-limits'

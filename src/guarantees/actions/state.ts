@@ -1,6 +1,6 @@
 /** The state of the part that runs actions, and what it needs from its store. This file has types only. */
 
-import type { Json } from '../../core/codec/value'
+import type { Json } from '../../codec/value'
 import type { Champ } from '../../core/collections/champ'
 import type { DataClass } from '../../node/node-message'
 import type { ReplicatedSettings } from '../../node/replicated/settings'

@@ -4,8 +4,8 @@
  * Left out: how they are asked, and what an answer proves (`part.ts`, `state.ts`).
  */
 
+import { type CausalContext, countDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
-import { type CausalContext, countDots, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { votersOf } from '../../node/members'
 import type { DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'

@@ -5,8 +5,8 @@
  * crash took. Left out: what answers prove (`state.ts`).
  */
 
-import { subtractContexts } from '../../core/clock/causal-context'
-import { readContext, writeContext } from '../../core/codec/replica-map'
+import { subtractContexts } from '../../clocks/causal-context'
+import { readContext, writeContext } from '../../codec/replica-map'
 import { note, send, setTimer } from '../../node/effects'
 import type { NodeRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'

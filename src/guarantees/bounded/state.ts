@@ -6,9 +6,9 @@
  * (`part.ts`), and what it means for a node (`age.ts`).
  */
 
+import { type CausalContext, contextLeq, subtractContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
 import type { Moment } from '../../core/base/protocol'
-import { type CausalContext, contextLeq, subtractContexts } from '../../core/clock/causal-context'
 import type { DataClass } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'

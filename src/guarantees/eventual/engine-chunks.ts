@@ -4,8 +4,8 @@
  * Parts of several senders may be mixed. What was begun when a snapshot was made is in the snapshot, since who joins from it has not
  * read the first parts. A sender that takes too long over a message begins it anew; all who follow forget it after the same message.
  */
-import { DecodeError } from '../../core/codec/decode-error'
-import { sizeMaxDefault } from '../../core/codec/format'
+import { DecodeError } from '../../codec/decode-error'
+import { sizeMaxDefault } from '../../codec/format'
 import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
 
 /** A message, or a part of one. */

@@ -2,9 +2,9 @@
  * The content of a stream's messages and snapshots as bytes, across the versions of a schema.
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import { memoByIdentity } from '../../core/base/memo'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
 import { classes } from '../../node/node-message'
 import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../node/wire/blobs'
 import { decode, encode } from '../../replica/encode'

@@ -3,7 +3,7 @@
  * compute the same times.
  */
 
-import { type CausalContext, contextsDisjoint, joinContexts } from '../../core/clock/causal-context'
+import { type CausalContext, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../../node/node-message'
 
 export type ClassDots = Readonly<Record<DataClass, CausalContext>>

@@ -5,8 +5,8 @@
  * without reading them, and drops them when they are old. So writers renew their layout, and versions that no longer write are forgotten.
  */
 
+import { DecodeError } from '../../codec/decode-error'
 import { show } from '../../core/base/error'
-import { DecodeError } from '../../core/codec/decode-error'
 import { hashKey } from '../../core/collections/key'
 import type { DataClass } from '../../node/node-message'
 import { readBlobs, withBlobs } from '../../node/wire/blobs'

@@ -4,9 +4,9 @@
  * A notice is a message whose last part is never sent, so earlier releases skip it. A snapshot holds the voids as such a part too.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { readContext, writeContext } from '../../core/codec/replica-map'
+import type { CausalContext } from '../../clocks/causal-context'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { readContext, writeContext } from '../../codec/replica-map'
 import type { DataClass } from '../../node/node-message'
 import { classes } from '../../node/node-message'
 import { haveSameDisputes } from '../../node/outbox/agreement'

@@ -2,11 +2,11 @@
  * Taking in what a stream says: filtered like changes of peers, then joined.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import { highestOf, subtractContexts } from '../../clocks/causal-context'
+import { authoredDots } from '../../clocks/initial-writer'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { InvariantError } from '../../core/base/error'
-import type { CausalContext } from '../../core/clock/causal-context'
-import { highestOf, subtractContexts } from '../../core/clock/causal-context'
-import { authoredDots } from '../../core/clock/initial-writer'
-import type { ReplicaId } from '../../core/clock/replica-id'
 import { type ChangeFilter, incomingOf } from '../../node/change-filter'
 import type { ReplicatedRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'

@@ -12,8 +12,8 @@ import {
   hasSeen,
   highestOf,
   joinContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import type { DataClass } from '../../node/node-message'
 import type { SyncView } from '../../node/sync/sync'
 import { diff, loggedChanges } from '../../replica/diff'

@@ -3,7 +3,7 @@
  *
  * What comes from a peer that does is left to that peer for a while. Left out: how long (`engine-timing.ts`).
  */
-import { type CausalContext, contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import { type CausalContext, contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import type { DataClass } from '../../node/node-message'
 import { changesFrom } from '../../node/sync/queries'
 import type { SyncView } from '../../node/sync/sync'

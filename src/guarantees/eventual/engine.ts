@@ -8,15 +8,15 @@
  * other versions of the schema (`engine-layouts.ts`, `engine-codec.ts`), voids and holds (`engine-notices.ts`).
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
-import { backOffMs } from '../../quorum/round'
+import { backOffMs } from '../../quorum/protocols/round'
 import type { EnginePosition, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
 import { engineName } from '../../store/engine-adapter'
 import type { Plan } from '../../store/plan'
 import { afterTurn, type Clock } from '../../store/platform'
-import type { RelayStatus } from '../../store/status'
+import type { RelayStatus } from '../../store/status/status'
 import type { Translator } from '../../types/versions/version-reader'
 import type { Now } from '../bounded/age'
 import { assembly, cut, decodePart, type Part } from './engine-chunks'

@@ -7,6 +7,7 @@ import { weakerReads } from '../../development/weaker-reads'
 import { shownOf } from '../../node/outbox/context'
 import type { RowFilter } from '../../node/rows/filter'
 import { why } from '../../replica/why'
+import type { Guarantee } from '../../schema/catalog'
 import type { StoreContext } from '../../store/context'
 import { checkFunction } from '../../store/context'
 import { madeWhenRead } from '../../store/made-when-read'
@@ -20,7 +21,6 @@ import type { Subscribe } from '../../store/watchers'
 import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
 import { fieldView } from '../../types/contract'
 import type { StructState } from '../../types/struct'
-import type { Guarantee } from '../catalog'
 
 /**
  * The handle of an eventual or causal field. `_G` only makes the guarantee visible in editor tooltips.

@@ -2,9 +2,9 @@
  * Connects the live value of a field with its saved copy (`last-values.ts`).
  */
 
+import { DecodeError } from '../../codec/decode-error'
 import { InvariantError } from '../../core/base/error'
 import { mapOutcome, type Outcome } from '../../core/base/outcome'
-import { DecodeError } from '../../core/codec/decode-error'
 import { isAlone } from '../../node/members'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'

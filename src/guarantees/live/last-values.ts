@@ -4,14 +4,14 @@
  * The records have the format of a strong register (`strong/vote-records.ts`), so a changed row costs only its own bytes.
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import type { OrderedMap } from '../../core/collections/ordered-map'
 import { persist } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { NodeStart } from '../../node/node-event'
 import type { StepContext } from '../../node/part'
-import { ballotOf } from '../../quorum/ballot'
-import { emptyCasState } from '../../quorum/cas-state'
+import { ballotOf } from '../../quorum/protocols/ballot'
+import { emptyCasState } from '../../quorum/protocols/cas-state'
 import { mapOf, type RegisterValue } from '../strong/register-value'
 import { changedData } from '../strong/round'
 import type { SavedRegister, StrongAcceptor } from '../strong/state'

@@ -1,7 +1,7 @@
 /**
  * Runs operations on the members, for every part that asks them: admission, attempts, asks, timers, late answers and new epochs.
  *
- * Left out: counting, retries and hedging, which the operation itself does (`quorum/operation.ts`).
+ * Left out: counting, retries and hedging, which the operation itself does (`quorum/protocols/operation.ts`).
  */
 
 import { show } from '../../core/base/error'
@@ -16,8 +16,8 @@ import type { AskName, DeniedMessage, NodeMessage } from '../../node/node-messag
 import type { StepContext } from '../../node/part'
 import type { Groups } from '../../node/replicated/partial-state'
 import { fieldsIn, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
-import type { OperationEffect, OperationEvent } from '../../quorum/operation'
-import { runEffects } from '../../quorum/operation'
+import type { OperationEffect, OperationEvent } from '../../quorum/protocols/operation'
+import { runEffects } from '../../quorum/protocols/operation'
 
 /** A running operation. */
 export interface Run {

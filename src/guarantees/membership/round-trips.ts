@@ -12,7 +12,7 @@ import type { AskName } from '../../node/node-message'
 import type { NodeState, PeerTiming } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import type { Connected } from '../../node/peer-event'
-import { majorityOf } from '../../quorum/counts'
+import { majorityOf } from '../../quorum/systems/counts'
 
 /** A request or other work whose caller may have a deadline. `askMembers` sets it. */
 export interface Timed {

@@ -1,6 +1,6 @@
 /** What a member answers to a read: its copy, or the changes of a map or set that the reader lacks. */
 
-import { contextsDisjoint, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import { contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'
 import { isHistory } from '../../node/field-set'
 import { hiddenFor } from '../../node/replicated/partial-state'

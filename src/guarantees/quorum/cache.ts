@@ -5,11 +5,11 @@
  * an answer: every operation asks a quorum.
  */
 
-import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { champGet, champSet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
 import { schemasOf } from '../../node/schema/state'
-import type { Versioning } from '../../quorum/versioning'
+import type { Versioning } from '../../quorum/protocols/versioning'
 import type { AnyCrdt } from '../../types/contract'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { ifReadable } from './copy'

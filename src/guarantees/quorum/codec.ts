@@ -4,13 +4,13 @@
  * What a copy says is read by who knows the type of its datum (`copy.ts`).
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
-import { isQuorumSize, type QuorumSize } from './declaration'
+import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
 
 /** The forms of messages by number. Earlier releases know the first eight. */
 const forms = [

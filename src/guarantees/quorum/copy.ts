@@ -4,17 +4,17 @@
  * Left out: who is asked for it (`coordinator.ts`).
  */
 
+import { highestOf } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { concatBytes } from '../../codec/byte-values'
+import { DecodeError } from '../../codec/decode-error'
+import { isWhole } from '../../codec/envelope'
+import type { Limits } from '../../codec/format'
+import { holdsBytes, holdsDate } from '../../codec/json-bytes'
+import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
-import { highestOf } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { concatBytes } from '../../core/codec/byte-values'
-import { DecodeError } from '../../core/codec/decode-error'
-import { isWhole } from '../../core/codec/envelope'
-import type { Limits } from '../../core/codec/format'
-import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
-import type { Json } from '../../core/codec/value'
 import { readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
 import {
   firstTag,
@@ -24,14 +24,14 @@ import {
   type Tag,
   type Versioned,
   type Versioning,
-} from '../../quorum/versioning'
+} from '../../quorum/protocols/versioning'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
+import { view } from '../../views/view'
 import { hasRecords } from '../membership/field-types'
 import { plainChange, plainView } from '../strong/plain-state'
 import { isPlainDatum } from '../strong/register-value'

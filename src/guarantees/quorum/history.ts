@@ -5,7 +5,6 @@
  * any number of writers.
  */
 
-import { heapSize } from '../../core/base/heap-size'
 import {
   type CausalContext,
   contextLeq,
@@ -14,10 +13,11 @@ import {
   joinContexts,
   type Runs,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, eachReplica, getOf } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, eachReplica, getOf } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
+import { heapSize } from '../../core/base/heap-size'
 import { type AnyChamp, champEntries, champGet, champUpdate } from '../../core/collections/champ'
 import { dotsIn } from '../../node/change-filter'
 import { diff } from '../../replica/diff'

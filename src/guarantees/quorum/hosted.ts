@@ -4,14 +4,14 @@
  * The asks of other members bring the outline of the type, to join copies, and the quorum sizes, to transfer them when the members change.
  */
 
-import { isWellFormed } from '../../core/clock/replica-id'
+import { isWellFormed } from '../../clocks/replica-id'
 import { champDelete, champGet } from '../../core/collections/champ'
 import { membersKey, votersOf } from '../../node/members'
+import { sizeAmong } from '../../schema/fields/quorum-level'
 import { outlineOf } from '../../types/layout'
 import { layoutAt } from '../membership/field-types'
 import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
 import { copiesOf, ifReadable } from './copy'
-import { sizeAmong } from './level'
 import { loadCopy, logMark } from './records'
 import type { FieldRecords, QuorumContext, QuorumData, QuorumDatum } from './state'
 

@@ -4,8 +4,8 @@
  * A map or set is a log whose patches are its changes, so a changed row costs only its own bytes.
  */
 
+import { DecodeError } from '../../codec/decode-error'
 import { memoByIdentity } from '../../core/base/memo'
-import { DecodeError } from '../../core/codec/decode-error'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { appended, isOvergrown, logOf, ownTail, RowLog } from '../rows/row-log'
 import { isBytesOrLog, type RegisterValue } from '../strong/register-value'

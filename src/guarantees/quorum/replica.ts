@@ -4,16 +4,17 @@
  * An answer leaves when what it tells of is on disk. Left out: operations (`coordinator.ts`).
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
 import type { ChangeFilter } from '../../node/change-filter'
 import { answerWhenSaved, note, persist, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import { schemasOf } from '../../node/schema/state'
 import { ForkedReplicaError } from '../../replica/chain'
+import { sizeAmong } from '../../schema/fields/quorum-level'
 import { typeConflict } from '../membership/field-types'
 import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
 import { answerTo } from './answers'
@@ -22,7 +23,6 @@ import { type CopyAsk, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
-import { sizeAmong } from './level'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
 import type { QuorumContext, QuorumData, QuorumDatum } from './state'
 

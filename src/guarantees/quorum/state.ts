@@ -2,19 +2,19 @@
  * What a node remembers of quorum data: its copies, and the operations that it runs for itself.
  */
 
+import type { Dot } from '../../clocks/dot'
 import { once } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
-import type { Dot } from '../../core/clock/dot'
 import { type Champ, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
-import { noHints } from '../../quorum/hints'
-import type { QuorumReplicaState } from '../../quorum/quorum-replica'
-import type { QuorumOperation } from '../../quorum/quorum-state'
+import { noHints } from '../../quorum/protocols/hints'
+import type { QuorumReplicaState } from '../../quorum/protocols/quorum-replica'
+import type { QuorumOperation } from '../../quorum/protocols/quorum-state'
+import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import type { Timed } from '../membership/round-trips'
 import type { Copies, Copy, Made, QuorumRecipe } from './copy'
-import type { Quorum } from './declaration'
 import type { History, Version } from './history'
 
 /** A quorum field of a node. */

@@ -9,7 +9,7 @@ import { show } from '../../core/base/error'
 import { cancelTimer, note, partFor, setTimer, votingWith } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
-import { majorityOf } from '../../quorum/counts'
+import { majorityOf } from '../../quorum/systems/counts'
 import type { Loss } from './codec'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 

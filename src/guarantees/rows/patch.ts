@@ -5,10 +5,10 @@
  * all under the one writer of strong data.
  */
 
-import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { mapReplicas } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
+import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'
+import { type ReplicaId, replicaId } from '../../clocks/replica-id'
+import { mapReplicas } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
 import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'

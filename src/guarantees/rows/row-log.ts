@@ -5,8 +5,8 @@
  * `patch.ts` gives the bytes their meaning.
  */
 
+import { checksum } from '../../codec/checksum'
 import { memoByIdentity } from '../../core/base/memo'
-import { checksum } from '../../core/codec/checksum'
 
 /** One version of a log. The oldest version has no parent and no bytes. */
 export class Patch {

@@ -6,13 +6,13 @@
  * is a member, and however often nodes start anew: it is said of changes, not of nodes. Left out: waiting (`guarantees/session/handle.ts`).
  */
 
-import { prefixOf, versionOf } from '../../core/clock/causal-context'
-import { countReplicas, mapDifferentReplicas, setOf } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+import { prefixOf, versionOf } from '../../clocks/causal-context'
+import { countReplicas, mapDifferentReplicas, setOf } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
 import { shownOf } from '../../node/outbox/context'
-import { type SessionToken, tokenOf, writersMissing } from './token'
+import { type SessionToken, tokenOf, writersMissing } from '../../schema/fields/session-token'
 
 /** Changes that stand for all causal data that are here. */
 function frontier(state: NodeState): VersionVector {

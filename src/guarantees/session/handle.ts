@@ -4,10 +4,11 @@
  * See `token.ts` for the format of a token, and `frontier.ts` for the changes that it names.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
 import { InvariantError } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import type { CausalContext } from '../../core/clock/causal-context'
 import { shownOf } from '../../node/outbox/context'
+import type { SessionToken } from '../../schema/fields/session-token'
 import type { StoreContext } from '../../store/context'
 import type { LocalField } from '../../store/plan'
 import type { ReachedOptions, Receipt } from '../../store/receipt'
@@ -17,7 +18,6 @@ import { checkDeadline } from '../../store/waiters'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { localChange, localReader } from '../eventual/handle'
 import { isTokenLong, missingIn, tokenIn } from './frontier'
-import type { SessionToken } from './token'
 
 /** Options of a session read. */
 export interface SessionOptions extends ReachedOptions {

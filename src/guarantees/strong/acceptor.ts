@@ -5,14 +5,14 @@
  * that have no vote where changes are filtered (`clients.ts`).
  */
 
-import { isWellFormed } from '../../core/clock/replica-id'
+import { isWellFormed } from '../../clocks/replica-id'
 import { answerWhenSaved, persist, persistVote, send } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import { unlessDamaged } from '../../node/wire/members-codec'
-import { acceptor } from '../../quorum/acceptor'
-import type { CasState } from '../../quorum/cas-state'
-import { majorityOf } from '../../quorum/counts'
+import { acceptor } from '../../quorum/protocols/acceptor'
+import type { CasState } from '../../quorum/protocols/cas-state'
+import { majorityOf } from '../../quorum/systems/counts'
 import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
 import { conflictIn, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'

@@ -4,11 +4,11 @@
  * The member that a peer is connected to does this, since only that one knows its rights. Other members believe it.
  */
 
+import { valuesEqual } from '../../codec/value'
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
-import { valuesEqual } from '../../core/codec/value'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
 import { membersKey } from '../../node/members'
-import type { CasState } from '../../quorum/cas-state'
+import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'
 import { rejectedBy } from '../membership/operations'
 import { hasRows } from '../rows/used-keys'

@@ -2,11 +2,11 @@
  * The state of a register as bytes: the same in messages (`message-codec.ts`), in records and in engines.
  */
 
-import { copyBytes } from '../../core/codec/byte-values'
-import { recordOf } from '../../core/codec/value'
+import { copyBytes } from '../../codec/byte-values'
+import { recordOf } from '../../codec/value'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
-import { type Ballot, ballotOf } from '../../quorum/ballot'
-import { type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { type Ballot, ballotOf } from '../../quorum/protocols/ballot'
+import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { appended, LogTail, logAt, ownTail, RowLog } from '../rows/row-log'
 import type { RegisterValue, StrongDatum } from './register-value'
 import { namesMax } from './register-value'

@@ -5,8 +5,8 @@
  * direct changes take turns with reads, rounds and clients.
  */
 
-import { ballotOf } from '../../quorum/ballot'
-import { type CasState, emptyCasState } from '../../quorum/cas-state'
+import { ballotOf } from '../../quorum/protocols/ballot'
+import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { ownId } from '../membership/operations'
 import { storeVote } from './acceptor'
 import { advance, queueOf, refuse, setQueue } from './client-queue'

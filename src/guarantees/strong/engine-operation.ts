@@ -8,7 +8,7 @@
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
-import { backOffMs } from '../../quorum/round'
+import { backOffMs } from '../../quorum/protocols/round'
 import type { EngineOutcome, EngineSwap, EngineWrite } from '../../store/engine-adapter'
 import { bytesOfRegister, changed, dataOf, type Register } from './engine-registers'
 import type { RegisterChange } from './messages'

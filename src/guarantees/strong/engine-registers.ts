@@ -1,11 +1,11 @@
 /**
  * What an operation on strong data makes of the registers that an engine holds: pure, so that it can be done again.
  *
- * The same registers as those of CASPaxos (`quorum/cas-state.ts`), each with the last operation of every writer. Several registers
+ * The same registers as those of CASPaxos (`quorum/protocols/cas-state.ts`), each with the last operation of every writer. Several registers
  * are changed as one where the engine has transactions: then the operation stands in each of them.
  */
 import type { OperationId } from '../../core/base/operation-id'
-import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import type { EngineEntry } from '../../store/engine-adapter'
 import { decodeRegister, encodeRegister } from './codec'
 import type { RegisterChange } from './messages'

@@ -4,12 +4,12 @@
  * An encoded replica has its layout beside it. To acceptors, engines and release 4cafbd4, that is one more field of the group.
  */
 
+import { uint32At } from '../../codec/checksum'
+import { DecodeError } from '../../codec/decode-error'
+import { isWhole } from '../../codec/envelope'
+import { type Json, valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { memoByIdentity, once } from '../../core/base/memo'
-import { uint32At } from '../../core/codec/checksum'
-import { DecodeError } from '../../core/codec/decode-error'
-import { isWhole } from '../../core/codec/envelope'
-import { type Json, valuesEqual } from '../../core/codec/value'
 import type { NodeState } from '../../node/node-state'
 import { layoutOfAll, parseDescription } from '../../node/schema/description'
 import { messageBytesDefault } from '../../node/sync/item-size'
@@ -25,12 +25,12 @@ import {
   withoutHistory,
 } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
 import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
 import type { RegisterEdit } from '../../types/register'
 import { fingerprintOf } from '../../types/shape'
 import { schemasWith, type Translator } from '../../types/versions/version-reader'
+import { view } from '../../views/view'
 import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } from '../membership/field-types'
 import { compacted, patchBetween, type Rows, type RowType, rowsOfLog, strongWriter } from '../rows/patch'
 import { appended, isOvergrown, logOf, RowLog } from '../rows/row-log'

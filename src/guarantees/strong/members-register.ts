@@ -3,10 +3,10 @@
  *
  * Left out: who carries it out (`guarantees/membership/part.ts`).
  */
-import { type Json, valuesEqual } from '../../core/codec/value'
+import { type Json, valuesEqual } from '../../codec/value'
 import { jointMembers, made, settledMembers } from '../../node/member-quorums'
 import { type Members, membersOf } from '../../node/members'
-import type { CasChange } from '../../quorum/cas-state'
+import type { CasChange } from '../../quorum/protocols/cas-state'
 import type { RegisterValue } from './register-value'
 import type { StrongWork } from './state'
 

@@ -2,12 +2,12 @@
  * The messages of strong data as bytes. Those about maps and sets have no protocol number, so earlier releases skip them.
  */
 
-import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
+import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { AskName } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
 import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from '../../node/wire/blobs'
-import type { CasState } from '../../quorum/cas-state'
+import type { CasState } from '../../quorum/protocols/cas-state'
 import { readKeys } from '../rows/patch'
 import {
   readBallot,

@@ -5,8 +5,8 @@
  */
 
 import { votersOf } from '../../node/members'
-import { casStateWith } from '../../quorum/cas-operation'
-import { majorityOf } from '../../quorum/counts'
+import { casStateWith } from '../../quorum/protocols/cas-operation'
+import { majorityOf } from '../../quorum/systems/counts'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
 import type { Patience, RunningOperation, StrongContext, StrongWork } from './state'
 

@@ -2,8 +2,8 @@
  * Strong and quorum registers store a plain value, but a migration reads and edits states.
  */
 
-import { replicaId } from '../../core/clock/replica-id'
-import type { Json } from '../../core/codec/value'
+import { replicaId } from '../../clocks/replica-id'
+import type { Json } from '../../codec/value'
 import { change } from '../../replica/change'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

@@ -4,9 +4,9 @@
 
 import { orderedMap } from '../../core/collections/ordered-map'
 import { votersOf } from '../../node/members'
-import { ballotOf } from '../../quorum/ballot'
-import type { CasHint } from '../../quorum/cas-operation'
-import type { CasState } from '../../quorum/cas-state'
+import { ballotOf } from '../../quorum/protocols/ballot'
+import type { CasHint } from '../../quorum/protocols/cas-operation'
+import type { CasState } from '../../quorum/protocols/cas-state'
 import { isReached } from '../membership/round-trips'
 import type { RegisterValue } from './register-value'
 import { type RunningOperation, type StrongContext, strongWith } from './state'

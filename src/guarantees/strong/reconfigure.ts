@@ -2,7 +2,7 @@
  * Changes the members: old ones, joint epoch, all data transferred, new ones.
  *
  * The register of the members decides, so each epoch is decided once. Any member finishes a change that another has begun.
- * Left out: the rules of epochs (`quorum/configuration.ts`).
+ * Left out: the rules of epochs (`quorum/systems/configuration.ts`).
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'

@@ -4,14 +4,14 @@
  * Left out: what an entry means (`field-data.ts`), and agreement on it (`proposer.ts`).
  */
 
+import { sameBytes } from '../../codec/byte-values'
+import { checkValue } from '../../codec/check-value'
+import { sizeOfValue } from '../../codec/size-writer'
+import type { Json } from '../../codec/value'
+import { recordOf, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
-import { sameBytes } from '../../core/codec/byte-values'
-import { checkValue } from '../../core/codec/check-value'
-import { sizeOfValue } from '../../core/codec/size-writer'
-import type { Json } from '../../core/codec/value'
-import { recordOf, valuesEqual } from '../../core/codec/value'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import type { AnyCrdt } from '../../types/contract'
 import { logOf, RowLog } from '../rows/row-log'

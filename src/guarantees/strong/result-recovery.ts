@@ -1,9 +1,10 @@
 /**
  * Finds the result of an operation that was applied, when the register has only its digest (`results.ts`).
  */
+
+import { checkValue } from '../../codec/check-value'
+import { valuesEqual } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
-import { checkValue } from '../../core/codec/check-value'
-import { valuesEqual } from '../../core/codec/value'
 import { type Digest, digestOf } from './results'
 
 /** What the function of an operation returned in its runs, each in the form that a register stores. */

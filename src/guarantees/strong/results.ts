@@ -4,11 +4,11 @@
  * A result that does not fit is replaced by its digest. Its row stays, so the operation is still applied only once. The caller
  * recognises its result by the digest (`result-recovery.ts`). A digest is plain data, so release 4cafbd4 reads and keeps it.
  */
-import { checksum, uint32At } from '../../core/codec/checksum'
-import { sizeOfValue } from '../../core/codec/size-writer'
+import { checksum, uint32At } from '../../codec/checksum'
+import { sizeOfValue } from '../../codec/size-writer'
 import { messageBytesDefault } from '../../node/sync/item-size'
 import { checked } from '../../node/wire/blobs'
-import type { CasRow } from '../../quorum/cas-state'
+import type { CasRow } from '../../quorum/protocols/cas-state'
 import { bytesOfAll, type RegisterValue } from './register-value'
 
 /** Stands for a result that is no longer stored. The results of handles are arrays or null, so none looks like it. */

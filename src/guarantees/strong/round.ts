@@ -2,8 +2,8 @@
  * What a round for peers without a vote proposes, and how states of a register are compared for it.
  */
 
-import { valuesEqual } from '../../core/codec/value'
-import type { CasRow, CasState } from '../../quorum/cas-state'
+import { valuesEqual } from '../../codec/value'
+import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
 import type { RegisterValue } from './register-value'
 import { datumIn, fieldsOfEntries, isSameDatum } from './register-value'
 import type { RoundWork } from './state'

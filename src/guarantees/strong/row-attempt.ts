@@ -5,7 +5,7 @@
  * the right rows. So selling a free seat takes one round trip, and never loads the map.
  */
 
-import { checkValue } from '../../core/codec/check-value'
+import { checkValue } from '../../codec/check-value'
 import type { TypedField } from '../membership/field-types'
 import { LogTail, RowLog } from '../rows/row-log'
 import { hasRows, noKeysUsed } from '../rows/used-keys'

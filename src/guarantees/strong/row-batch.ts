@@ -4,11 +4,11 @@
  * A write is data, so a member can repeat it on whichever state its round finds. It conflicts only with changes of the rows that it used.
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import { recordOf } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { operationIdParts } from '../../core/base/operation-id'
-import { DecodeError } from '../../core/codec/decode-error'
-import { recordOf } from '../../core/codec/value'
-import { applyOnce, type CasRow, type CasState } from '../../quorum/cas-state'
+import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
 import { encodeQuickly } from '../../replica/encode'
 import type { TypedField } from '../membership/field-types'
 import { rejectedBy } from '../membership/operations'

@@ -2,7 +2,7 @@
  * What a client remembers of a register with maps or sets. It only saves transfers: no answer is ever given from it alone.
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import { orderedMap } from '../../core/collections/ordered-map'
 import type { TypedField } from '../membership/field-types'
 import { shareRows } from '../rows/patch'

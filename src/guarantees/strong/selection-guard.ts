@@ -4,10 +4,10 @@
  * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import { recordOf, valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { operationIdParts } from '../../core/base/operation-id'
-import { DecodeError } from '../../core/codec/decode-error'
-import { recordOf, valuesEqual } from '../../core/codec/value'
 import { type AnyChamp, champEach } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import type { TypedField } from '../membership/field-types'

@@ -5,13 +5,13 @@
  * versions of its logs. Peers of earlier releases receive whole states without logs.
  */
 
-import { sameBytes } from '../../core/codec/byte-values'
+import { sameBytes } from '../../codec/byte-values'
 import { note, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
-import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/ballot'
-import { type CasState, emptyCasState } from '../../quorum/cas-state'
+import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/protocols/ballot'
+import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { isOfOtherEpoch } from '../membership/operations'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'

@@ -2,8 +2,8 @@
  * The difference between two states of a register, as members send and save it. It does not grow with a map or with the writers.
  */
 
-import { recordOf, valuesEqual } from '../../core/codec/value'
-import { type CasRow, type CasState, emptyCasState } from '../../quorum/cas-state'
+import { recordOf, valuesEqual } from '../../codec/value'
+import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { extended, LogTail, logOf, RowLog, recentIds, tailSince } from '../rows/row-log'
 import { datumIn, isBytesOrLog, isSameDatum, type RegisterValue, type StrongDatum } from './register-value'
 

@@ -4,13 +4,13 @@
  * A message belongs to one start of its sender and one of its receiver; any other is dropped. Of reordered ones the latest counts.
  */
 
+import { stampMax } from '../../clocks/hlc'
+import { type ByteReader, byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import type { Limits } from '../../codec/format'
+import { holdsBytes, holdsDate } from '../../codec/json-bytes'
+import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
-import { stampMax } from '../../core/clock/hlc'
-import { type ByteReader, byteReader } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
-import type { Limits } from '../../core/codec/format'
-import { holdsBytes, holdsDate } from '../../core/codec/json-bytes'
-import type { Json } from '../../core/codec/value'
 import type { MessageCodec } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'

@@ -2,8 +2,8 @@
  * What a node says itself under weak data: said, said again while it lives, and taken back.
  */
 
-import { hlcAhead, hlcTick, type Stamp } from '../../core/clock/hlc'
-import { type Json, valuesEqual } from '../../core/codec/value'
+import { hlcAhead, hlcTick, type Stamp } from '../../clocks/hlc'
+import { type Json, valuesEqual } from '../../codec/value'
 import { champEach, champGet } from '../../core/collections/champ'
 import { stampTime } from '../../node/steady-clock'
 import { sendBy } from './send'

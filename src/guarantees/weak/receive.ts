@@ -6,7 +6,7 @@
  * taken from that writer alone.
  */
 
-import { valuesEqual } from '../../core/codec/value'
+import { valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champEntries, champGet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'

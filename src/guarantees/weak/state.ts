@@ -4,8 +4,8 @@
  * Nothing of it is written to disk, and nothing of it stays: a slot is forgotten after twice the time for which it is shown.
  */
 
+import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
-import type { Json } from '../../core/codec/value'
 import {
   type Champ,
   champDelete,

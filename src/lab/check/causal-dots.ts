@@ -4,8 +4,8 @@
  * `causal.ts` checks the registers of systems that report neither.
  */
 
+import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
-import { jsonText } from '../../core/codec/byte-values'
 import { isReadName, requireDots, resultOf, satisfied } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { countOf, dotText, firstMissing, hasSeen, lastUpTo, type Seen, type SeenDot } from './seen'

@@ -5,8 +5,8 @@
  * failed operations, reads without an answer, and unknown writes that nobody read.
  */
 
+import { jsonText } from '../../codec/byte-values'
 import { invariant, show } from '../../core/base/error'
-import { jsonText } from '../../core/codec/byte-values'
 import { requireValue } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { byCall, wellFormed } from './well-formed'

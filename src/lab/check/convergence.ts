@@ -2,9 +2,9 @@
  * Strong eventual consistency, seen from inside: replicas with the same dots always have the same bytes.
  */
 
+import { isBytes } from '../../codec/byte-values'
+import { isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
-import { isBytes } from '../../core/codec/byte-values'
-import { isPlainObject } from '../../core/codec/value'
 import { type History, type Operation, operationText } from './history'
 import type { Verdict } from './verdict'
 

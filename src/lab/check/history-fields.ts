@@ -1,8 +1,8 @@
 /**
  * One line of a history as text: JSON with its fields checked one by one, since it comes from outside.
  */
-import { DecodeError } from '../../core/codec/decode-error'
-import { isPlainObject } from '../../core/codec/value'
+import { DecodeError } from '../../codec/decode-error'
+import { isPlainObject } from '../../codec/value'
 import type { Operation } from './history'
 
 /** One line that is not empty, as JSON, with how to complain of it. */

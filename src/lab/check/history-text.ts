@@ -1,7 +1,7 @@
 /** Reads and writes histories as JSON. The parser also pairs invoke and outcome events into operations. */
 
-import { jsonText } from '../../core/codec/byte-values'
-import { valuesEqual } from '../../core/codec/value'
+import { jsonText } from '../../codec/byte-values'
+import { valuesEqual } from '../../codec/value'
 import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './completeness'
 import type { History, Operation } from './history'
 import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from './history-fields'

@@ -5,8 +5,9 @@
  * system works inside. What a system tells of itself, the dots that an answer rests on or the version of a value, has
  * optional fields of its own.
  */
+
+import { jsonText } from '../../codec/byte-values'
 import { escapeControls } from '../../core/base/escape'
-import { jsonText } from '../../core/codec/byte-values'
 
 /** One operation of a process on an object, from call to return. */
 export interface Operation {

@@ -5,8 +5,8 @@
  * the search of `checkLinearizable`.
  */
 
+import { checkValue } from '../../codec/check-value'
 import { InvariantError } from '../../core/base/error'
-import { checkValue } from '../../core/codec/check-value'
 import { requireValue } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { inOrder } from './well-formed'

@@ -1,7 +1,7 @@
 /**
  * Numbers and cut texts as the reports of checkers and simulations print them: short, and the same on every engine.
  */
-import { jsonText } from '../../core/codec/byte-values'
+import { jsonText } from '../../codec/byte-values'
 
 /** A text of at most so many characters; a longer one ends in `…`. */
 export function cutText(text: string, max: number): string {

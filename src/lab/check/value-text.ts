@@ -2,8 +2,8 @@
  * Values as text, equal for equal values only: what models compare by, so that no two equal states count as two because
  * they were made twice. Records are told with sorted keys.
  */
-import { isBytes, jsonOfBytes } from '../../core/codec/byte-values'
-import { isDate } from '../../core/codec/date-values'
+import { isBytes, jsonOfBytes } from '../../codec/byte-values'
+import { isDate } from '../../codec/date-values'
 
 /** The canonical JSON of a plain value; `undefined`, which JSON has no word for, is told as such. */
 export function valueText(value: unknown): string {

@@ -1,6 +1,6 @@
 /** The texts of `--help`. */
 
-import { type Question, questions } from '../../planner/questions'
+import { type Question, questions } from '../../guarantees/planner/questions'
 import { faultKinds } from '../simulate/fault'
 import { guaranteeTexts } from './guarantees'
 import { modelTexts } from './models'

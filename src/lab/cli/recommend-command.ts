@@ -1,6 +1,6 @@
 /** `meldkit recommend`: asks what is needed of a datum, and says which guarantee and which type that is. */
-import { type FieldAnswers, type Question, type QuestionName, questions } from '../../planner/questions'
-import { type Advice, type Recommendation, recommend } from '../../planner/recommend'
+import { type FieldAnswers, type Question, type QuestionName, questions } from '../../guarantees/planner/questions'
+import { type Advice, type Recommendation, recommend } from '../../guarantees/planner/recommend'
 import { oneOf, parseCommand } from './arguments'
 import { type ExitCode, exitCode } from './exit-code'
 import type { Shell } from './shell'

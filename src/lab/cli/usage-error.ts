@@ -2,8 +2,9 @@
  * What the user has to put right: a wrong option, a module that cannot be loaded, a file that is no history. It ends the
  * command with exit code 2 and its message, one line that says what was expected, what came, and what to do.
  */
+
+import { DecodeError } from '../../codec/decode-error'
 import { InvariantError } from '../../core/base/error'
-import { DecodeError } from '../../core/codec/decode-error'
 
 /** Ends the command with exit code 2. */
 export class UsageError extends Error {

@@ -1,7 +1,7 @@
 /**
  * The laws of the codec: bytes and JSON say all there is, in one form, and a reader accepts no other.
  */
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import { differing, firstOf, jsonOf, type Law, sameBytes, shown } from './law'
 import { nothing, type Point, type Trial } from './trial'
 import type { AnyDelta } from './verbs'

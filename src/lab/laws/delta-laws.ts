@@ -13,7 +13,7 @@ import {
   highestOf,
   subtractContexts,
   versionOf,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import type { Change } from './interpret'
 import { firstOf, type Law, pairs, sameBytes } from './law'
 import { deltaPoint, fresh, type Point, type Trial } from './trial'

@@ -2,9 +2,9 @@
  * The laws of engines as a store meets them: whole stores over the engine that is tried.
  */
 import type { OperationId } from '../../core/base/operation-id'
-import { causal } from '../../guarantees/causal/declaration'
-import { eventual } from '../../guarantees/eventual/declaration'
-import { strong } from '../../guarantees/strong/declaration'
+import { causal } from '../../schema/fields/causal'
+import { eventual } from '../../schema/fields/eventual'
+import { strong } from '../../schema/fields/strong'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { open } from '../../store/open'
 import { maxRegister } from '../../types/max-register'

@@ -3,10 +3,11 @@
  *
  * Left out: the laws (`engine-strong-laws.ts` and its neighbours), and who runs them (`engine-laws.ts`).
  */
+
+import { byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
 import { InvariantError } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
-import { byteReader } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
 import type { CacheEngine, EngineDeadline, EngineOutcome, RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { systemClock, systemRandom } from '../../store/platform'
 

@@ -4,7 +4,7 @@
  * Most faults of replicated data need two or three edits to show, so what passes here leaves little for chance to find.
  * Left out: clocks, restarts and groups, for which there are generated histories.
  */
-import { textOf } from '../../core/codec/plain'
+import { textOf } from '../../codec/plain'
 import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
 import { type Change, interpret, type World } from './interpret'

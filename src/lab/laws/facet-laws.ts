@@ -4,9 +4,10 @@
  * Many correct types cannot reach every view: a lattice only grows, and one writer cannot create concurrent values. A
  * type says so by rejecting the view in `reconcile`. A subject's `reconciles` and `undoes` override that.
  */
+
+import { plainOf, textOf } from '../../codec/plain'
+import { isPlainObject } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
-import { plainOf, textOf } from '../../core/codec/plain'
-import { isPlainObject } from '../../core/codec/value'
 import type { AnyCrdt } from '../../types/contract'
 import { facetsOf, hasFacets } from '../../types/facets'
 import { newRestored } from '../../types/record-fields'

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export { plainOf } from '../../core/codec/plain'
+export { plainOf } from '../../codec/plain'
 // Runners
 // Histories
 export {

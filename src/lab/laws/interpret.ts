@@ -2,11 +2,11 @@
  * Runs a history and keeps every version and change. Visibility is tracked by change numbers, independently of the library's causal
  * contexts.
  */
-import { type CausalContext, contextLeq, contextOf, versionOf } from '../../core/clock/causal-context'
-import { hlcTick, stamp as stampOf } from '../../core/clock/hlc'
-import { replicaId } from '../../core/clock/replica-id'
-import { emptyReplicaMap, mapReplicas } from '../../core/clock/replica-map'
-import { counterOf, joinVersions, type VersionVector } from '../../core/clock/version-vector'
+import { type CausalContext, contextLeq, contextOf, versionOf } from '../../clocks/causal-context'
+import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
+import { replicaId } from '../../clocks/replica-id'
+import { emptyReplicaMap, mapReplicas } from '../../clocks/replica-map'
+import { counterOf, joinVersions, type VersionVector } from '../../clocks/version-vector'
 import type { AnyCrdt } from '../../types/contract'
 import { type History, replicaNames, type Step } from './history'
 import type { AnySubject, Subject, Write } from './subject'

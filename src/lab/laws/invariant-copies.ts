@@ -1,16 +1,16 @@
 /** One replica's copies of all fields: reading them, running an operation on them, and merging writes into them. */
 
+import { checkValue } from '../../codec/check-value'
+import { frozenMap } from '../../codec/frozen-map'
+import type { Json } from '../../codec/value'
 import { InvariantError, invariant, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
-import { checkValue } from '../../core/codec/check-value'
-import { frozenMap } from '../../core/codec/frozen-map'
-import type { Json } from '../../core/codec/value'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import { changeInScope, merge, replica } from '../../replica/verbs'
-import { view } from '../../replica/views/view'
 import { refusePromise } from '../../store/context'
 import type { AnyCrdt, Scope } from '../../types/contract'
+import { view } from '../../views/view'
 import type { Field, Model } from './invariant-model'
 import type { ByField, InvariantContext, Operation } from './invariant-rule'
 

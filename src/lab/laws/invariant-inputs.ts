@@ -6,9 +6,9 @@
  */
 
 import * as fc from 'fast-check'
+import { isBytes } from '../../codec/byte-values'
+import { isPlainObject } from '../../codec/value'
 import { randomFrom, randomInt } from '../../core/base/random'
-import { isBytes } from '../../core/codec/byte-values'
-import { isPlainObject } from '../../core/codec/value'
 import type { Operation, Rule } from './invariant-rule'
 
 export type Leaf = string | number

@@ -1,8 +1,8 @@
 /** Sorts the fields of a schema into lanes. The edits of one operation within a lane travel as one atomic change. */
 
-import type { Guaranteed } from '../../guarantees/catalog'
-import { classOf } from '../../guarantees/schema'
 import { isPlainDatum } from '../../guarantees/strong/register-value'
+import type { Guaranteed } from '../../schema/catalog'
+import { classOf } from '../../schema/schema'
 import { type AnyCrdt, shownType } from '../../types/contract'
 import type { Rule } from './invariant-rule'
 

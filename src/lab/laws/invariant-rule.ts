@@ -2,10 +2,10 @@
 
 import type { Arbitrary } from 'fast-check'
 import { invariant, show } from '../../core/base/error'
-import { type Guaranteed, guarantees } from '../../guarantees/catalog'
-import type { Schema } from '../../guarantees/schema'
-import type { Weak } from '../../guarantees/weak/declaration'
 import type { Said, WeakEdit, WeakValue } from '../../guarantees/weak/handle'
+import { type Guaranteed, guarantees } from '../../schema/catalog'
+import type { Weak } from '../../schema/fields/weak'
+import type { Schema } from '../../schema/schema'
 import { containsType } from '../../store/plan'
 import type { Edit, Value } from '../../types/contract'
 

@@ -1,9 +1,9 @@
 /** Writes a history that breaks the invariant, and the remedy, as text. */
 
 import * as fc from 'fast-check'
+import { textOf } from '../../codec/plain'
 import { pathText } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
-import { textOf } from '../../core/codec/plain'
 import { type Breach, errorText } from './invariant-copies'
 import { mapLeaves } from './invariant-inputs'
 import { type Field, isRegister, type Model } from './invariant-model'

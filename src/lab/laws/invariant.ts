@@ -2,7 +2,7 @@
 
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
-import type { Schema } from '../../guarantees/schema'
+import type { Schema } from '../../schema/schema'
 import { containsType } from '../../store/plan'
 import { breachOf, errorText, mistake } from './invariant-copies'
 import { type Samples, samplesOf } from './invariant-inputs'

@@ -4,7 +4,7 @@
  * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3, and Meldkit's stronger demand that
  * what adds nothing gives back the same reference.
  */
-import { contextLeq, countDots, emptyContext, joinContexts } from '../../core/clock/causal-context'
+import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { firstOf, type Law, pairs, sameBytes } from './law'
 import { fresh, nothing, type Point, type Trial } from './trial'
 import type { AnyDelta } from './verbs'

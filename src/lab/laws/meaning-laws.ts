@@ -1,8 +1,8 @@
 /**
  * The laws of meaning: not only do replicas agree, they agree on what is right.
  */
-import { type CausalContext, contextOf, hasSeen } from '../../core/clock/causal-context'
-import { textOf } from '../../core/codec/plain'
+import { type CausalContext, contextOf, hasSeen } from '../../clocks/causal-context'
+import { textOf } from '../../codec/plain'
 import { facetsOf, hasFacets } from '../../types/facets'
 import { inScope, ofFacets, reconciling, undoing } from './facet-laws'
 import { interpret, stableFor, stampSeen, type Version } from './interpret'

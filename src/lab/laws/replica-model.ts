@@ -4,10 +4,11 @@
  * The model counts edits by number and never asks the library what was seen, so both can be compared. Left out: the laws;
  * here replicas only have to agree, and to show what the oracle says.
  */
+
+import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
+import { replicaId } from '../../clocks/replica-id'
+import { textOf } from '../../codec/plain'
 import { InvariantError } from '../../core/base/error'
-import { hlcTick, stamp as stampOf } from '../../core/clock/hlc'
-import { replicaId } from '../../core/clock/replica-id'
-import { textOf } from '../../core/codec/plain'
 import type { AnyCrdt } from '../../types/contract'
 import { replicaNames } from './history'
 import type { AnySubject, Subject, Write } from './subject'

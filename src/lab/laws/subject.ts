@@ -1,6 +1,6 @@
 /** The subject of the laws: a data type, its edits as plain data, and its expected behavior. */
 import type { Arbitrary } from 'fast-check'
-import type { ReplicaId } from '../../core/clock/replica-id'
+import type { ReplicaId } from '../../clocks/replica-id'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import type { Verbs } from './verbs'
 

@@ -2,8 +2,8 @@
  * The core functions that the laws call, with erased types. `leq`, `equal` and `select` are omitted because they only inspect
  * results.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { VersionVector } from '../../core/clock/version-vector'
+import type { CausalContext } from '../../clocks/causal-context'
+import type { VersionVector } from '../../clocks/version-vector'
 import type { ChangeOptions } from '../../replica/change'
 import { changesSince } from '../../replica/changes-since'
 import { compact } from '../../replica/compact'
@@ -12,8 +12,8 @@ import { decode } from '../../replica/encode'
 import { fromJson, toJson } from '../../replica/json'
 import type { Delta, Replica } from '../../replica/replica'
 import { branch, change, diff, encode, merge, replica } from '../../replica/verbs'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
+import { view } from '../../views/view'
 
 /** A delta or a replica of any type. */
 export type AnyDelta = Delta<AnyCrdt>

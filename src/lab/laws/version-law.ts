@@ -4,11 +4,11 @@
  * Each replica has a twin that always declares it and receives the same data without encoding. The twin is the oracle.
  */
 
+import { versionOf } from '../../clocks/causal-context'
+import { replicaId } from '../../clocks/replica-id'
+import { textOf } from '../../codec/plain'
 import { invariant } from '../../core/base/error'
 import { type Random, randomFrom, randomInt } from '../../core/base/random'
-import { versionOf } from '../../core/clock/causal-context'
-import { replicaId } from '../../core/clock/replica-id'
-import { textOf } from '../../core/codec/plain'
 import { decode } from '../../replica/encode'
 import { record, undoHistory } from '../../replica/history'
 import { deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'

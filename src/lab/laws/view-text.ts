@@ -1,7 +1,7 @@
 /**
  * What a version shows and encodes to, as text.
  */
-import { textOf } from '../../core/codec/plain'
+import { textOf } from '../../codec/plain'
 import type { AnySubject } from './subject'
 import type { AnyDelta, Verbs } from './verbs'
 

@@ -3,14 +3,15 @@
  *
  * Left out: whether what replicas agree on is right. For that there are oracles, see `laws/`.
  */
+
+import { hasSeen } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { plainOf, textOf } from '../../codec/plain'
 import { memoByIdentity } from '../../core/base/memo'
 import { type Draw, type Random, randomInt, randomPick } from '../../core/base/random'
-import { hasSeen } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { plainOf, textOf } from '../../core/codec/plain'
 import type { Replica } from '../../replica/replica'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt, Value } from '../../types/contract'
+import { view } from '../../views/view'
 import { type History, operationText } from '../check/history'
 import type { Verdict } from '../check/verdict'
 import { allFaults, dataLossFaults, type FaultKind } from './fault'

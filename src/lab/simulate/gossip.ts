@@ -7,22 +7,23 @@
  *
  * Source: Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3, push.
  */
+
+import { highestOf, versionOf } from '../../clocks/causal-context'
+import { type ReplicaId, replicaId } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
+import { DecodeError } from '../../codec/decode-error'
+import { plainOf } from '../../codec/plain'
 import { InvariantError } from '../../core/base/error'
 import type { Step } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, ok } from '../../core/base/outcome'
 import type { Moment, Protocol, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import { randomFrom, randomPick } from '../../core/base/random'
-import { highestOf, versionOf } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
-import { DecodeError } from '../../core/codec/decode-error'
-import { plainOf } from '../../core/codec/plain'
 import { ForkedReplicaError } from '../../replica/chain'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { change, merge, replica } from '../../replica/verbs'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
+import { view } from '../../views/view'
 import {
   bytesOf,
   type GossipAnswer,

@@ -4,9 +4,9 @@
  * Versions of two editions are never merged. Without the retired writers, a removed element looks like one that has not arrived.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
-import { firstReplica, getOf } from '../../core/clock/replica-map'
+import type { CausalContext } from '../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import { firstReplica, getOf } from '../../clocks/replica-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { hasDots } from '../outbox/ledger'

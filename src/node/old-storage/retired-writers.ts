@@ -2,9 +2,9 @@
  * Restores the writers that a server of release 0ea9a66 has retired (`edition.ts`).
  */
 
-import { replicaIdParts } from '../../core/clock/replica-id'
-import type { ReplicaMap } from '../../core/clock/replica-map'
-import { mapReplicas } from '../../core/clock/replica-map'
+import { replicaIdParts } from '../../clocks/replica-id'
+import type { ReplicaMap } from '../../clocks/replica-map'
+import { mapReplicas } from '../../clocks/replica-map'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'

@@ -9,7 +9,7 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
 import { withoutMarkers } from '../rows/markers'

@@ -11,17 +11,10 @@ import {
   highestOf,
   joinContexts,
   rangeContext,
-} from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import {
-  countReplicas,
-  emptyReplicaMap,
-  getOf,
-  mapReplicas,
-  type ReplicaMap,
-  setOf,
-} from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, emptyReplicaMap, getOf, mapReplicas, type ReplicaMap, setOf } from '../../clocks/replica-map'
 import { emptyLog, type Log, logItems, logPush } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'

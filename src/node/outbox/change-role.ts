@@ -2,7 +2,7 @@
  * Changes a store's role. A plain client never does.
  */
 
-import { contextsDisjoint, countDots, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextsDisjoint, countDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import { type Delta, replicaOf } from '../../replica/replica'

@@ -2,12 +2,12 @@
  * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
  */
 
-import { contextLeq, contextsDisjoint, subtractContexts } from '../../core/clock/causal-context'
-import { hlcTick, type Stamp } from '../../core/clock/hlc'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { getOf, mapReplicas } from '../../core/clock/replica-map'
-import { aheadIn } from '../../core/codec/hash-writer'
+import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
+import { hlcTick, type Stamp } from '../../clocks/hlc'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { aheadIn } from '../../codec/hash-writer'
 import { latestStamp, type Mark, replacementStamp } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta, type Replica } from '../../replica/replica'

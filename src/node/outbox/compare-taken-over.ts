@@ -2,7 +2,7 @@
  * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may differ.
  */
 
-import { contextLeq } from '../../core/clock/causal-context'
+import { contextLeq } from '../../clocks/causal-context'
 import type { Replica } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

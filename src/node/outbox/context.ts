@@ -2,8 +2,8 @@
  * Reads and changes the outbox state in the step context.
  */
 
-import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { getOf } from '../../core/clock/replica-map'
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { getOf } from '../../clocks/replica-map'
 import { type Delta, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'

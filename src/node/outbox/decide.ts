@@ -11,10 +11,10 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
-} from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
+} from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica } from '../../replica/replica'

@@ -2,7 +2,7 @@
  * Starts and ends plain anti-entropy with equals and with peers of earlier releases. It refuses those that would need an outbox.
  */
 
-import { contextsDisjoint } from '../../core/clock/causal-context'
+import { contextsDisjoint } from '../../clocks/causal-context'
 import { isEmpty, noFields, sameFields } from '../field-set'
 import { votersOf } from '../members'
 import type { NodeEffect } from '../node-event'

@@ -2,9 +2,9 @@
  * An edge checks the entries of its clients. It cannot void a forbidden one, so it keeps a blank, which asks the authority for the void.
  */
 
-import { contextLeq, contextsDisjoint } from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
-import { DecodeError } from '../../core/codec/decode-error'
+import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
+import { DecodeError } from '../../codec/decode-error'
 import { merge } from '../../replica/merge'
 import type { Replica } from '../../replica/replica'
 import { emptyDeltaLog, replicaOf } from '../../replica/replica'

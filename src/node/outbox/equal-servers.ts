@@ -5,7 +5,7 @@
  * form leaves a mark in the ledger, and every version without that mark is replaced in turn.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import {
   contextLeq,
   contextsDisjoint,
@@ -14,8 +14,8 @@ import {
   rangeContext,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { replicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import { replicaId } from '../../clocks/replica-id'
 import { decode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'

@@ -2,17 +2,11 @@
  * Joins two versions field by field, each field with the dots that it really has.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import { isInitialWriter } from '../../core/clock/initial-writer'
-import { mapReplicas } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
+import type { CausalContext } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { isInitialWriter } from '../../clocks/initial-writer'
+import { mapReplicas } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
 import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import type { Delta, Replica } from '../../replica/replica'
 import { emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'

@@ -2,7 +2,7 @@
  * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have none either.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import {
   contextLeq,
   contextsDisjoint,
@@ -10,7 +10,7 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { type Replica, replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { noFields } from '../field-set'

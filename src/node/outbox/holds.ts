@@ -5,17 +5,11 @@
  * If two servers ask for the same dots, the first name goes first (Ricart & Agrawala, CACM 1981).
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { authoredDots } from '../../clocks/initial-writer'
+import { countReplicas } from '../../clocks/replica-map'
 import { show } from '../../core/base/error'
-import type { CausalContext } from '../../core/clock/causal-context'
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import { authoredDots } from '../../core/clock/initial-writer'
-import { countReplicas } from '../../core/clock/replica-map'
 import { neighborsOf } from '../../replica/settle'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'

@@ -2,8 +2,8 @@
  * Decodes what a follower sends, within this store's limits, and refuses forgeries.
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'

@@ -3,7 +3,7 @@
  *
  * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before they sync.
  */
-import { memoByIdentity } from '../../core/base/memo'
+
 import {
   type CausalContext,
   contextsDisjoint,
@@ -11,11 +11,12 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
-import type { ByteReader } from '../../core/codec/byte-reader'
-import type { ByteWriter } from '../../core/codec/byte-writer'
-import { readContext, writeContext } from '../../core/codec/replica-map'
+} from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
+import type { ByteReader } from '../../codec/byte-reader'
+import type { ByteWriter } from '../../codec/byte-writer'
+import { readContext, writeContext } from '../../codec/replica-map'
+import { memoByIdentity } from '../../core/base/memo'
 import { readText } from '../wire/blobs'
 
 export interface Ledger {

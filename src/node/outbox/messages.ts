@@ -4,7 +4,7 @@
  * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections compress.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { FieldSet } from '../field-set'

@@ -2,14 +2,8 @@
  * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle alone.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'

@@ -10,9 +10,9 @@ import {
   highestOf,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { collectIds } from '../../core/codec/id-collector'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { collectIds } from '../../codec/id-collector'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta } from '../../replica/replica'
 import { authorOf, hasTotals, rebaseDelta } from '../../replica/settle'

@@ -8,9 +8,9 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, mapOfOne } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, mapOfOne } from '../../clocks/replica-map'
 import { emptyLog, type Log, logDropFirst, logItems, logPush } from '../../core/collections/log'
 import { type Mark, retain } from '../../replica/chain'
 import { merge } from '../../replica/merge'

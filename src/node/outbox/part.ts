@@ -2,8 +2,8 @@
  * The part of eventual and causal data, which every node has. It passes each event to the steps of the node's role.
  */
 
+import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
-import { subtractContexts } from '../../core/clock/causal-context'
 import { reply } from '../effects'
 import { votersOf } from '../members'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'

@@ -9,7 +9,7 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'

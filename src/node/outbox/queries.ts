@@ -9,8 +9,8 @@ import {
   hasSeen,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
+} from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import { classes, type DataClass } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
 import type { OfNode } from './context'

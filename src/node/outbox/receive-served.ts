@@ -2,8 +2,8 @@
  * The messages that a plain client never gets: those of an authority's clients, of equals, and of a follower's neighbors.
  */
 
+import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
-import { joinContexts } from '../../core/clock/causal-context'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
 import { arrangeAll, greet } from './arrange'

@@ -2,7 +2,7 @@
  * Adds new voids from a source to the ledger of a follower.
  */
 
-import { contextsDisjoint, joinContexts, sameContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextsDisjoint, joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { followerOf, keepReasons, setFollower } from './context'

@@ -2,9 +2,9 @@
  * Handles the messages that a follower gets from its sources. `receive-served.ts` routes all others.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import { emptyContext, joinContexts } from '../../core/clock/causal-context'
-import { DecodeError } from '../../core/codec/decode-error'
+import type { CausalContext } from '../../clocks/causal-context'
+import { emptyContext, joinContexts } from '../../clocks/causal-context'
+import { DecodeError } from '../../codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { type ClassMessage, classes } from '../node-message'
 import type { StepContext } from '../part'

@@ -5,10 +5,10 @@
  * the recent entries of one write.
  */
 
+import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
+import { DecodeError } from '../../codec/decode-error'
+import { readContext, writeContext } from '../../codec/replica-map'
 import { InvariantError } from '../../core/base/error'
-import { type CausalContext, emptyContext, subtractContexts } from '../../core/clock/causal-context'
-import { DecodeError } from '../../core/codec/decode-error'
-import { readContext, writeContext } from '../../core/codec/replica-map'
 import { logItems } from '../../core/collections/log'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { withoutLog } from '../../replica/replica'

@@ -5,7 +5,6 @@
  * destroy what only another one may restore. Where another server may still bring the changes, such a partial repair waits.
  */
 
-import { show } from '../../core/base/error'
 import {
   type CausalContext,
   contextLeq,
@@ -14,10 +13,11 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { authoredDots } from '../../core/clock/initial-writer'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf, mapReplicas } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { authoredDots } from '../../clocks/initial-writer'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { show } from '../../core/base/error'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'

@@ -10,10 +10,10 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf, mapReplicas } from '../../core/clock/replica-map'
-import { collectIds } from '../../core/codec/id-collector'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { collectIds } from '../../codec/id-collector'
 import { loggedChanges } from '../../replica/diff'
 import { encodeQuickly } from '../../replica/encode'
 import { deltaOf, replicaOf } from '../../replica/replica'

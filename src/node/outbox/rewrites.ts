@@ -3,7 +3,6 @@
  * show that. A marker is a void under the id `~rewritten<server>#<writer>`, with the counters of the changes.
  */
 
-import { memoByIdentity } from '../../core/base/memo'
 import {
   type CausalContext,
   type CollectedDots,
@@ -11,10 +10,11 @@ import {
   contextOfDots,
   emptyContext,
   type Runs,
-} from '../../core/clock/causal-context'
-import { type ReplicaId, replicaId, replicaIdParts } from '../../core/clock/replica-id'
-import { eachReplica, replicaMapOf } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
+} from '../../clocks/causal-context'
+import { type ReplicaId, replicaId, replicaIdParts } from '../../clocks/replica-id'
+import { eachReplica, replicaMapOf } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
+import { memoByIdentity } from '../../core/base/memo'
 import { commonDots, hasDots, rewriteName } from './ledger'
 
 /** An id has no room for two others. */

@@ -2,16 +2,10 @@
  * Tells followers when their entries are saved: by the only server, by a majority of the members, or in the stream of a relay engine.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { emptyReplicaMap, getOf, mapReplicas } from '../../core/clock/replica-map'
+import type { CausalContext } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { emptyReplicaMap, getOf, mapReplicas } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../../types/contract'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'

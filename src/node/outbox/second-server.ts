@@ -8,7 +8,7 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { loggedChanges } from '../../replica/diff'
 import { encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'

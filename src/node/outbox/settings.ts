@@ -2,7 +2,7 @@
  * What the steps of the outbox protocol need besides the state. This file has types only.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta, Replica } from '../../replica/replica'
 import type { Seed } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'

@@ -10,8 +10,8 @@ import {
   hasSeen,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, makeDelta } from '../../replica/replica'

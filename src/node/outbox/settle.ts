@@ -2,7 +2,6 @@
  * Settles a follower's outbox after a rejection, in one pass, and reports the rejected changes to the application.
  */
 
-import { operationId } from '../../core/base/operation-id'
 import {
   type CausalContext,
   contextLeq,
@@ -11,10 +10,11 @@ import {
   highestOf,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { mapReplicas } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { mapReplicas } from '../../clocks/replica-map'
+import { operationId } from '../../core/base/operation-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, replicaOf } from '../../replica/replica'

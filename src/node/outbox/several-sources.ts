@@ -5,7 +5,7 @@
  * that. So the follower remembers the ledger of each source, and repeats the comparison whenever either side changes.
  */
 
-import { emptyContext, joinContexts, sameContexts } from '../../core/clock/causal-context'
+import { emptyContext, joinContexts, sameContexts } from '../../clocks/causal-context'
 import { sameFields } from '../field-set'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'

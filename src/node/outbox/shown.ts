@@ -2,14 +2,8 @@
  * Keeps what a follower's application sees equal to confirmed state joined with the outbox.
  */
 
-import {
-  contextsDisjoint,
-  emptyContext,
-  highestOf,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import { replicaId } from '../../core/clock/replica-id'
+import { contextsDisjoint, emptyContext, highestOf, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { replicaId } from '../../clocks/replica-id'
 import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica, replicaOf } from '../../replica/replica'

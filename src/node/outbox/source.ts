@@ -2,7 +2,6 @@
  * Serves followers: compares their confirmed state with this store's, and tells them what is void and what is saved.
  */
 
-import { show } from '../../core/base/error'
 import {
   type CausalContext,
   contextLeq,
@@ -10,8 +9,9 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { emptyReplicaMap } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { emptyReplicaMap } from '../../clocks/replica-map'
+import { show } from '../../core/base/error'
 import { partFor } from '../effects'
 import {
   covers,

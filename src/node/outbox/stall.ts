@@ -2,7 +2,7 @@
  * Watches the progress of a follower's sync. `restart.ts` acts when there is none.
  */
 
-import { contextLeq, countDots, subtractContexts } from '../../core/clock/causal-context'
+import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { followerOf, setOutbox, startTimer } from './context'

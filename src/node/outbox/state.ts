@@ -4,8 +4,8 @@
  * docs/internals/outbox.md explains the protocol.
  */
 
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

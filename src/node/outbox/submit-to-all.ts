@@ -2,9 +2,9 @@
  * Chooses the peers to which a store with neighbors, clients or several servers sends its entries.
  */
 
-import { type CausalContext, contextLeq } from '../../core/clock/causal-context'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
+import { type CausalContext, contextLeq } from '../../clocks/causal-context'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
 import { covers } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'

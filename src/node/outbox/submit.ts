@@ -9,7 +9,7 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import { encode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'

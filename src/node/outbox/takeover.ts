@@ -2,7 +2,7 @@
  * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed state and outbox.
  */
 
-import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../core/clock/causal-context'
+import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { merge } from '../../replica/merge'
 import { deltaOf, replicaOf } from '../../replica/replica'
 import { sameFields } from '../field-set'

@@ -8,7 +8,7 @@ import {
   contextsDisjoint,
   emptyContext,
   subtractContexts,
-} from '../../core/clock/causal-context'
+} from '../../clocks/causal-context'
 import { merge } from '../../replica/merge'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'

@@ -2,8 +2,8 @@
  * One class of data in the steps of a node: what its sync machine asks for, and when what is new is written.
  */
 
-import { highestOf, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaId } from '../../core/clock/replica-id'
+import { highestOf, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { type ReplicaId, replicaId } from '../../clocks/replica-id'
 import { type Delta, emptyDelta, type Replica, replica } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'

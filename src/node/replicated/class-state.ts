@@ -1,7 +1,7 @@
 /**
  * One class of data on a node: its synchronization, and what of it is on disk.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { SyncView } from '../sync/sync'

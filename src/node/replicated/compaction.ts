@@ -2,14 +2,14 @@
  * When a node compacts a class of data: what all members have on disk needs no marks any more.
  *
  * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`), and what is
- * stable (`core/clock/matrix-clock.ts`).
+ * stable (`clocks/matrix-clock.ts`).
  */
 
-import { contextOf, countDots } from '../../core/clock/causal-context'
-import { hlcTick, type Stamp } from '../../core/clock/hlc'
-import { stableVector } from '../../core/clock/matrix-clock'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { copyReplicaMap } from '../../core/clock/replica-map'
+import { contextOf, countDots } from '../../clocks/causal-context'
+import { hlcTick, type Stamp } from '../../clocks/hlc'
+import { stableVector } from '../../clocks/matrix-clock'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { copyReplicaMap } from '../../clocks/replica-map'
 import { compact } from '../../replica/compact'
 import type { AnyCrdt, Horizon } from '../../types/contract'
 import { note } from '../effects'

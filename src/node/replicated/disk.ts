@@ -4,8 +4,9 @@
  *
  * So reading costs what the state costs, and no write costs the state. Left out: when to write (`class-data.ts`), and the start (`load.ts`).
  */
+
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
 import { encode, encodeQuickly } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'

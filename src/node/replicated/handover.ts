@@ -6,12 +6,12 @@
  * at most one node may use them, also after a crash. Left out: storages that can be copied or restored; they have no `uncopiedId`.
  */
 
-import { emptyContext, highestOf, prefixOf } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
-import { byteReader } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
-import { DecodeError } from '../../core/codec/decode-error'
+import { emptyContext, highestOf, prefixOf } from '../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
+import { byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
 import { emptyDelta, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn, note, persist } from '../effects'

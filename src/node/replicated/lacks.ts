@@ -2,8 +2,8 @@
  * Stores and changes the list of fields that this node lacks.
  */
 
-import { byteReader } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
+import { byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

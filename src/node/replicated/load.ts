@@ -2,10 +2,10 @@
  * What of a class of data is found on disk at the start: joined, or kept for a newer program, or left out as damaged.
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import { isWhole } from '../../codec/envelope'
+import type { Limits } from '../../codec/format'
 import { invariant, show } from '../../core/base/error'
-import { DecodeError } from '../../core/codec/decode-error'
-import { isWhole } from '../../core/codec/envelope'
-import type { Limits } from '../../core/codec/format'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta } from '../../replica/replica'

@@ -2,10 +2,10 @@
  * Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its request.
  */
 
+import { highestOf } from '../../clocks/causal-context'
 import { explained } from '../../core/base/error'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { highestOf } from '../../core/clock/causal-context'
 import { attest, change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'

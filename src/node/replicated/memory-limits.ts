@@ -6,12 +6,12 @@
  * Only where that does not fit is it counted again.
  */
 
+import { type CausalContext, emptyContext, type Runs } from '../../clocks/causal-context'
+import { countReplicas, foldReplicasOnce } from '../../clocks/replica-map'
+import { removesOnly } from '../../codec/removal-writer'
 import { show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, emptyContext, type Runs } from '../../core/clock/causal-context'
-import { countReplicas, foldReplicasOnce } from '../../core/clock/replica-map'
-import { removesOnly } from '../../core/codec/removal-writer'
 import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'

@@ -7,8 +7,8 @@ import { merge } from '../../replica/merge'
 import { reconcileIn } from '../../replica/reconcile'
 import type { Delta, Replica } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
-import { view } from '../../replica/views/view'
 import type { AnyCrdt } from '../../types/contract'
+import { view } from '../../views/view'
 
 /**
  * Returns the replica with what only `ghost` had, as one change under fresh dots. So nothing that was compacted returns.

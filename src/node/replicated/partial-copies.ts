@@ -11,8 +11,8 @@ import {
   sameContexts,
   subtractContexts,
   subtractRuns,
-} from '../../core/clock/causal-context'
-import { getOf, mapReplicas } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { marksWithin } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'

@@ -2,15 +2,15 @@
  * What a node knows about the changes that were made on it: how far they have come, found by operation id, also after a restart.
  */
 
+import { versionOf } from '../../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
-import { versionOf } from '../../core/clock/causal-context'
-import { type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
-import { type ReceiptState, receiptOf } from '../../guarantees/receipt-level'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import { savedOf } from '../outbox/context'
+import { type ReceiptState, receiptOf } from './receipt-level'
 
 /** The class of data that an operation id is of: writers of eventual data have even incarnations. */
 export function classOfOperation(operation: OperationId): DataClass {

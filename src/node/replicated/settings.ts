@@ -2,7 +2,7 @@
  * The settings of replicated data, made once from the options of a node.
  */
 
-import type { Limits } from '../../core/codec/format'
+import type { Limits } from '../../codec/format'
 import type { AnyCrdt } from '../../types/contract'
 import type { ChangeFilter } from '../change-filter'
 import type { DataClass } from '../node-message'

@@ -2,10 +2,10 @@
  * Chooses what a copy without history sends for a change. docs/internals/outbox.md#clients-without-history explains the cases.
  */
 
+import { type CausalContext, contextLeq, contextsDisjoint, hasSeen } from '../../clocks/causal-context'
+import { type Dot, dotText } from '../../clocks/dot'
+import { isPlainObject } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, contextLeq, contextsDisjoint, hasSeen } from '../../core/clock/causal-context'
-import { type Dot, dotText } from '../../core/clock/dot'
-import { isPlainObject } from '../../core/codec/value'
 import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import { type Delta, withoutHistory } from '../../replica/replica'

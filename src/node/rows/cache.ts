@@ -12,8 +12,8 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { champEach, champGet, champUpdate } from '../../core/collections/champ'
 import { logItems } from '../../core/collections/log'
 import { type Delta, replicaOf } from '../../replica/replica'

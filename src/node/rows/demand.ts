@@ -4,8 +4,8 @@
  * Tabs hold each other's rows, because only one of them has the storage, and because each may have to settle the other's entries.
  */
 
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { mapReplicas } from '../../core/clock/replica-map'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { mapReplicas } from '../../clocks/replica-map'
 import { champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { dotsIn } from '../change-filter'

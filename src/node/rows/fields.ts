@@ -2,13 +2,13 @@
  * The maps of a class that can travel row by row, and the form in which a peer gets their cells.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import { emptyContext } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf, mapReplicas, replicaMapOf } from '../../clocks/replica-map'
+import { hashWriter } from '../../codec/hash-writer'
+import { collectIds } from '../../codec/id-collector'
 import { memoByIdentity } from '../../core/base/memo'
-import type { CausalContext } from '../../core/clock/causal-context'
-import { emptyContext } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf, mapReplicas, replicaMapOf } from '../../core/clock/replica-map'
-import { hashWriter } from '../../core/codec/hash-writer'
-import { collectIds } from '../../core/codec/id-collector'
 import { type Champ, emptyChamp } from '../../core/collections/champ'
 import { hashKey } from '../../core/collections/key'
 import { latestStamp } from '../../replica/chain'

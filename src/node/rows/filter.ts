@@ -2,10 +2,10 @@
  * Filters, which select some rows of a map. They are plain data, so a server can run those of its clients.
  */
 
+import { isDate } from '../../codec/date-values'
+import { DecodeError } from '../../codec/decode-error'
+import { isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
-import { isDate } from '../../core/codec/date-values'
-import { DecodeError } from '../../core/codec/decode-error'
-import { isPlainObject } from '../../core/codec/value'
 import type { Scalar } from '../../core/collections/key'
 
 /**

@@ -2,7 +2,7 @@
  * What the outbox protocol and actions ask of the part for rows, which most nodes never load.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { DataClass } from '../node-message'

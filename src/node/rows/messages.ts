@@ -2,7 +2,7 @@
  * The messages about rows, and their bytes. They need an ordered, lossless connection.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import type { MessageCodec } from '../part'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'

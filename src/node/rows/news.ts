@@ -4,9 +4,9 @@
  * The sender keeps no list of a follower's rows. Filters and read rules are pure, so it evaluates them on the version of the last patch.
  */
 
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
 import { champEach, champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Delta } from '../../replica/replica'

@@ -2,7 +2,6 @@
  * Makes the patch that brings a follower's rows of one class up to date.
  */
 
-import { memoByIdentity } from '../../core/base/memo'
 import {
   contextLeq,
   contextsDisjoint,
@@ -10,8 +9,9 @@ import {
   emptyContext,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { memoByIdentity } from '../../core/base/memo'
 import { champOf } from '../../core/collections/champ'
 import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'

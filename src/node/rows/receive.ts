@@ -2,9 +2,9 @@
  * Collects the patches that a follower receives, and applies each as soon as anti-entropy has brought the rest of its changes.
  */
 
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { getOf, mapReplicas } from '../../core/clock/replica-map'
-import { DecodeError } from '../../core/codec/decode-error'
+import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { DecodeError } from '../../codec/decode-error'
 import { champEntries, champOf } from '../../core/collections/champ'
 import { type Chains, joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'

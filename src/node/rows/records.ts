@@ -8,7 +8,7 @@
  * | `rows/<class>/position` | the position of the last patch |
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import { champEach, champEntries, champOf } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { champUnder } from '../../core/collections/champ-part'

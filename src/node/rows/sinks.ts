@@ -2,8 +2,8 @@
  * Records what the followers of a store want.
  */
 
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../core/clock/causal-context'
 import { hasField, isHidden } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import { contactOf, setContact, setOutbox } from '../outbox/context'

@@ -4,7 +4,7 @@
  * docs/internals/partial-rows.md explains the protocol.
  */
 
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

@@ -4,8 +4,8 @@
  * It runs before all other parts, so a description precedes the data that it describes, on disk and on each connection.
  */
 
+import { DecodeError } from '../../codec/decode-error'
 import { once } from '../../core/base/memo'
-import { DecodeError } from '../../core/codec/decode-error'
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import type { Translator } from '../../types/versions/version-reader'
 import { schemasWith } from '../../types/versions/version-reader'

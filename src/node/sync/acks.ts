@@ -1,8 +1,8 @@
 /**
  * Sends acknowledgements: how much of a peer's outbox was joined here, and what is saved on disk.
  */
-import { emptyReplicaMap, mapDifferentReplicas } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+import { emptyReplicaMap, mapDifferentReplicas } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import type { PeerDraft, Step } from './extensions'
 import { editPeer, isMember, send, setTimer } from './step'
 import { none, sessionUnit, unknownPeer } from './sync-state'

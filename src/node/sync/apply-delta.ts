@@ -8,8 +8,8 @@ import {
   highestOf,
   joinContexts,
   sharedContext,
-} from '../../core/clock/causal-context'
-import { DecodeError } from '../../core/codec/decode-error'
+} from '../../clocks/causal-context'
+import { DecodeError } from '../../codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { diff } from '../../replica/diff'
 import { decode } from '../../replica/encode'

@@ -1,10 +1,10 @@
 /**
  * Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other clients are spared.
  */
-import { type CausalContext, versionOf } from '../../core/clock/causal-context'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { getOf, setOf } from '../../core/clock/replica-map'
-import { versionLeq } from '../../core/clock/version-vector'
+import { type CausalContext, versionOf } from '../../clocks/causal-context'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { getOf, setOf } from '../../clocks/replica-map'
+import { versionLeq } from '../../clocks/version-vector'
 import { scheduleAckAt } from './acks'
 import type { Step } from './extensions'
 import { editPeer, isMember } from './step'

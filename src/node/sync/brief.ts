@@ -4,12 +4,12 @@
  * A peer without that change cannot decode it. It does not acknowledge, and the retry carries the full encoding.
  */
 
-import { hasSeen } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
-import { readerLender } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
-import type { Limits } from '../../core/codec/format'
+import { hasSeen } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
+import { readerLender } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import type { Limits } from '../../codec/format'
 import { type Mark, replacementStamp } from '../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
 import type { Delta } from '../../replica/replica'

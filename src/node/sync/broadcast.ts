@@ -5,8 +5,8 @@
  * per peer. A peer is detached when it sends something, lags or already has a change, and rejoins when it has caught up.
  */
 
-import { contextLeq, emptyContext, joinContexts } from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
+import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import { isFarBehind } from './catch-up'

@@ -5,8 +5,8 @@
  * when its last recipient acknowledges it.
  */
 
-import { contextsDisjoint } from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
+import { contextsDisjoint } from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
 import { diff, loggedChanges } from '../../replica/diff'
 import { encode } from '../../replica/encode'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'

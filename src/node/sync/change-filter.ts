@@ -3,17 +3,11 @@
  * memory and stamps, in that order.
  */
 
-import {
-  contextLeq,
-  contextsDisjoint,
-  emptyContext,
-  joinContexts,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import { stampMax } from '../../core/clock/hlc'
-import { countReplicas } from '../../core/clock/replica-map'
-import type { DotWithStamp, Writer } from '../../core/codec/format'
-import { sizeWriter } from '../../core/codec/size-writer'
+import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { stampMax } from '../../clocks/hlc'
+import { countReplicas } from '../../clocks/replica-map'
+import type { DotWithStamp, Writer } from '../../codec/format'
+import { sizeWriter } from '../../codec/size-writer'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
@@ -86,7 +80,7 @@ function barredIn(
   )
 }
 
-/** How many stamps one millisecond has, see `core/clock/hlc.ts`. */
+/** How many stamps one millisecond has, see `clocks/hlc.ts`. */
 const perMs = 1024
 const yearMs = 365 * 86_400_000
 

@@ -2,10 +2,10 @@
  * Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is allocated.
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits, Memory, MemoryLimits } from '../../codec/format'
 import { show } from '../../core/base/error'
 import { withPrototype } from '../../core/base/prototype'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits, Memory, MemoryLimits } from '../../core/codec/format'
 import type { Schemas } from '../../types/contract'
 
 /** The memory that is available for a message. */

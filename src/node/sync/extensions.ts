@@ -6,8 +6,8 @@
  * Other steps check `isLoaded` and leave the sending to the `batch` timer.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
-import type { CausalContext } from '../../core/clock/causal-context'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { Inbox } from './inbox'

@@ -1,8 +1,8 @@
 /**
  * The handshake: sends `hello`, and updates the knowledge about a peer from its `hello` and `ack` messages.
  */
-import { joinContexts, sharedContext } from '../../core/clock/causal-context'
-import { joinVersions } from '../../core/clock/version-vector'
+import { joinContexts, sharedContext } from '../../clocks/causal-context'
+import { joinVersions } from '../../clocks/version-vector'
 import { scheduleAck } from './acks'
 import type { Receiver, Step } from './extensions'
 import { outboxEnd } from './outbox'

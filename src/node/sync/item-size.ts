@@ -4,9 +4,9 @@
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
 
+import { sizeWriter } from '../../codec/size-writer'
 import { explained, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
-import { sizeWriter } from '../../core/codec/size-writer'
 import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
 import type { AnyCrdt } from '../../types/contract'
 import { eachLeaf } from './leaf-fields'

@@ -3,10 +3,11 @@
  *
  * Position `n` means every delta before number `n`. The state at the start of the session counts as number 0.
  */
+
+import { type CausalContext, contextLeq } from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
-import { type CausalContext, contextLeq } from '../../core/clock/causal-context'
-import { countReplicas } from '../../core/clock/replica-map'
 import { emptyLog, type Log, logDropFirst, logGet, logItems, logPush, logRelease } from '../../core/collections/log'
 import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'

@@ -1,7 +1,7 @@
 /**
  * Read-only queries on the state of a sync machine, for the node and the store.
  */
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'

@@ -8,8 +8,8 @@ import {
   contextsDisjoint,
   emptyContext,
   joinContexts,
-} from '../../core/clock/causal-context'
-import { authoredDots } from '../../core/clock/initial-writer'
+} from '../../clocks/causal-context'
+import { authoredDots } from '../../clocks/initial-writer'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import type { Receiver, Step } from './extensions'

@@ -4,7 +4,7 @@
  * A rejected change is never joined, so each replica's state remains a function of the changes it has seen. `change-filter.ts` rejects
  * changes, and the node decides which replica discards them.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 
 /** The reason why a change was rejected. */
 export interface Rejection {

@@ -4,7 +4,7 @@
  * A follower needs it only for its neighbors, because its server gets entries instead.
  */
 
-import { emptyContext } from '../../core/clock/causal-context'
+import { emptyContext } from '../../clocks/causal-context'
 import { type Delta, deltaOf, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { addAuthors, announceSaved } from './authors'

@@ -4,10 +4,10 @@
  * The step has a copy of the state, and copies a peer when it first edits it. Handlers change those copies and add effects. So the
  * machine stays pure, and a step that throws has changed nothing.
  */
-import { matrixUpdate } from '../../core/clock/matrix-clock'
-import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
-import { getOf, setOf } from '../../core/clock/replica-map'
-import { type VersionVector, versionLeq } from '../../core/clock/version-vector'
+import { matrixUpdate } from '../../clocks/matrix-clock'
+import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
+import { getOf, setOf } from '../../clocks/replica-map'
+import { type VersionVector, versionLeq } from '../../clocks/version-vector'
 import type { AnyCrdt } from '../../types/contract'
 import type { PeerDraft, Step } from './extensions'
 import type { Draft, OutStream } from './stream'

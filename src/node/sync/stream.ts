@@ -3,7 +3,7 @@
  *
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on disk.
  */
-import { type CausalContext, joinContexts } from '../../core/clock/causal-context'
+import { type CausalContext, joinContexts } from '../../clocks/causal-context'
 import type { SyncSession } from './sync-message'
 
 /** A step's own copy of a value. */

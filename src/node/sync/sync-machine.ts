@@ -4,11 +4,11 @@
  * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads `sending.ts`, which then runs each step.
  */
 
-import { contextLeq, emptyContext, versionOf } from '../../core/clock/causal-context'
-import { matrixClock } from '../../core/clock/matrix-clock'
-import { replicaIdParts } from '../../core/clock/replica-id'
-import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
-import { joinVersions } from '../../core/clock/version-vector'
+import { contextLeq, emptyContext, versionOf } from '../../clocks/causal-context'
+import { matrixClock } from '../../clocks/matrix-clock'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
+import { joinVersions } from '../../clocks/version-vector'
 import { orderedMap } from '../../core/collections/ordered-map'
 import { replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

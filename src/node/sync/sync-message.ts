@@ -6,8 +6,8 @@
  * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last. So messages may be
  * lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { VersionVector } from '../../core/clock/version-vector'
+import type { CausalContext } from '../../clocks/causal-context'
+import type { VersionVector } from '../../clocks/version-vector'
 import type { Brief } from './brief'
 
 /** Identifies one run of a node. It is chosen at random on start. */

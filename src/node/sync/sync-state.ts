@@ -1,9 +1,9 @@
 /**
  * The state of a sync machine.
  */
-import { emptyContext } from '../../core/clock/causal-context'
-import { emptyReplicaMap } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+import { emptyContext } from '../../clocks/causal-context'
+import { emptyReplicaMap } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import type { OrderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

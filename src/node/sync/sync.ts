@@ -2,12 +2,12 @@
  * The public types of anti-entropy for one class of data: options, events, effects and the readable state.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import type { MatrixClock } from '../../clocks/matrix-clock'
+import type { VersionVector } from '../../clocks/version-vector'
+import type { Limits } from '../../codec/format'
 import type { Machine } from '../../core/base/machine'
 import type { Moment } from '../../core/base/protocol'
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { MatrixClock } from '../../core/clock/matrix-clock'
-import type { VersionVector } from '../../core/clock/version-vector'
-import type { Limits } from '../../core/codec/format'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { Room } from './decode-limit'

@@ -4,13 +4,13 @@
  * So a delta is put into a message, and taken out of it, without being looked at.
  */
 
-import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
-import { concatBytes, partOfBytes } from '../../core/codec/byte-values'
-import { type ByteWriter, byteWriter } from '../../core/codec/byte-writer'
-import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
-import { DecodeError } from '../../core/codec/decode-error'
-import { checkInput } from '../../core/codec/envelope'
-import type { Limits } from '../../core/codec/format'
+import { type ByteReader, readerLender } from '../../codec/byte-reader'
+import { concatBytes, partOfBytes } from '../../codec/byte-values'
+import { type ByteWriter, byteWriter } from '../../codec/byte-writer'
+import { checksum, putUint32, uint32At } from '../../codec/checksum'
+import { DecodeError } from '../../codec/decode-error'
+import { checkInput } from '../../codec/envelope'
+import type { Limits } from '../../codec/format'
 
 /** Writes a head, and puts blobs behind it. */
 export interface BlobWriter {

@@ -11,14 +11,14 @@
  * messages.
  */
 
-import { isReplicaId, type ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
-import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
-import { partOfBytes } from '../../core/codec/byte-values'
-import { byteWriter } from '../../core/codec/byte-writer'
-import { DecodeError } from '../../core/codec/decode-error'
-import { type Limits, sizeMaxDefault } from '../../core/codec/format'
-import { readVector, writeVector } from '../../core/codec/replica-map'
+import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
+import { type ByteReader, readerLender } from '../../codec/byte-reader'
+import { partOfBytes } from '../../codec/byte-values'
+import { byteWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
+import { type Limits, sizeMaxDefault } from '../../codec/format'
+import { readVector, writeVector } from '../../codec/replica-map'
 import type { DataClass, NodeMessage } from '../node-message'
 import type { OutboxMessage } from '../outbox/messages'
 import { stateStart } from '../sync/brief'

@@ -2,7 +2,7 @@
  * The members as bytes, in messages and on disk.
  */
 
-import { DecodeError } from '../../core/codec/decode-error'
+import { DecodeError } from '../../codec/decode-error'
 import { note, votingWith } from '../effects'
 import type { Members } from '../members'
 import { membersOf, membersRecord, nobody } from '../members'

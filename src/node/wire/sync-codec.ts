@@ -2,11 +2,11 @@
  * The messages of replicated data as bytes. `wire.ts` writes the number of their kind.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import { versionOf } from '../../core/clock/causal-context'
-import type { VersionVector } from '../../core/clock/version-vector'
-import { compareVersions } from '../../core/clock/version-vector'
-import { readContext, readVector, writeContext, writeVector } from '../../core/codec/replica-map'
+import type { CausalContext } from '../../clocks/causal-context'
+import { versionOf } from '../../clocks/causal-context'
+import type { VersionVector } from '../../clocks/version-vector'
+import { compareVersions } from '../../clocks/version-vector'
+import { readContext, readVector, writeContext, writeVector } from '../../codec/replica-map'
 import type { ClassMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { MessageOf, SyncMessage } from '../sync/sync-message'

@@ -5,9 +5,9 @@
  * Left out: frames, checksums and authorization (`store/`).
  */
 
+import { DecodeError } from '../../codec/decode-error'
+import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Limits } from '../../core/codec/format'
 import type { ClassMessage, MembersMessage, NodeMessage } from '../node-message'
 import type { MessageCodec } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'

@@ -8,9 +8,9 @@
  * the flags below.
  */
 
-import { isReplicaId, type ReplicaId, replicaIdParts } from '../../core/clock/replica-id'
-import type { ByteReader } from '../../core/codec/byte-reader'
-import type { ByteWriter } from '../../core/codec/byte-writer'
+import { isReplicaId, type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
+import type { ByteReader } from '../../codec/byte-reader'
+import type { ByteWriter } from '../../codec/byte-writer'
 
 /** Writer ids in ascending order. */
 export type WriterTable = readonly ReplicaId[]

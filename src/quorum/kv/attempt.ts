@@ -4,11 +4,11 @@
  * An attempt needs a quorum of servers that count (see `server.ts`), or else every server.
  */
 import { operationId } from '../../core/base/operation-id'
-import type { AcceptorAnswer, AcceptorAsk } from '../acceptor'
-import { type Ballot, ballotOf } from '../ballot'
-import { casPrepared } from '../cas-paxos'
-import { counts } from '../counts'
-import { type AbortSignalLike, runOperation } from '../run-operation'
+import type { AcceptorAnswer, AcceptorAsk } from '../protocols/acceptor'
+import { type Ballot, ballotOf } from '../protocols/ballot'
+import { casPrepared } from '../protocols/cas-paxos'
+import { type AbortSignalLike, runOperation } from '../protocols/run-operation'
+import { counts } from '../systems/counts'
 import type { KvBackend } from './backend'
 import { type Cluster, deferred, pause } from './cluster'
 import { type Markers, TooFewMarkers } from './markers'

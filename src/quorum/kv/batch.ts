@@ -5,7 +5,7 @@
  * in the client's row of the register. The next proposal reads that row to learn which calls are already applied.
  */
 import { operationId } from '../../core/base/operation-id'
-import { applyOnce } from '../cas-state'
+import { applyOnce } from '../protocols/cas-state'
 import type { Register } from './record'
 
 /** What became of a call in one proposal. */

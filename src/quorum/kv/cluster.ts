@@ -1,5 +1,5 @@
 /** The servers, clock and name of one client, and two helpers for waiting. */
-import type { RunOptions } from '../run-operation'
+import type { RunOptions } from '../protocols/run-operation'
 import type { KvBackend } from './backend'
 
 export interface Cluster extends Pick<RunOptions<never, never, never>, 'now' | 'random' | 'sleep'> {

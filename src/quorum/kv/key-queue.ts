@@ -1,5 +1,5 @@
 /** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
-import { isBelow, isSameBallot, noBallot } from '../ballot'
+import { isBelow, isSameBallot, noBallot } from '../protocols/ballot'
 import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
 import type { KvBackend } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'

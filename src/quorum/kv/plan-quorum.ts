@@ -1,11 +1,11 @@
 /** Chooses the number of servers and the quorum sizes of a `quorumKv`, by simulating its requests. */
 import { type Duration, duration } from '../../core/base/duration'
 import { randomFrom } from '../../core/base/random'
-import { availability, failuresTolerated } from '../availability'
-import { checkNumber, checkThat, checkWhole } from '../checks'
-import { counts } from '../counts'
-import { checkLatency, drawLatency, type Latency } from '../latency'
-import { quantileOf, type WarsLatencies } from '../wars'
+import { availability, failuresTolerated } from '../estimates/availability'
+import { checkLatency, drawLatency, type Latency } from '../estimates/latency'
+import { quantileOf, type WarsLatencies } from '../estimates/wars'
+import { checkNumber, checkThat, checkWhole } from '../systems/checks'
+import { counts } from '../systems/counts'
 
 /** The round-trip time of one request to a server, or the four one-way latencies that `staleness` takes. */
 export type ServerLatency = Latency | WarsLatencies

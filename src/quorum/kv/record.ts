@@ -3,12 +3,13 @@
  *
  * The first line is a prefix and a JSON header. The second line, absent without a value, is the value's JSON.
  */
+
+import { checkValue } from '../../codec/check-value'
+import { withBytes, withoutBytes } from '../../codec/json-bytes'
 import { show } from '../../core/base/error'
-import { checkValue } from '../../core/codec/check-value'
-import { withBytes, withoutBytes } from '../../core/codec/json-bytes'
-import { type AcceptorState, acceptor } from '../acceptor'
-import { ballotOf } from '../ballot'
-import type { CasRow, CasState } from '../cas-state'
+import { type AcceptorState, acceptor } from '../protocols/acceptor'
+import { ballotOf } from '../protocols/ballot'
+import type { CasRow, CasState } from '../protocols/cas-state'
 
 /** A register whose value is JSON text, so that no two callers share an object. */
 export type Register = CasState<string>

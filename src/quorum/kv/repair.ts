@@ -1,6 +1,6 @@
 /** `repair` of `quorumKv`: heals every key on the emptied servers, and then lets them vote on new keys again. */
 import { failed, ok } from '../../core/base/outcome'
-import type { RunOutcome } from '../run-operation'
+import type { RunOutcome } from '../protocols/run-operation'
 import type { Markers } from './markers'
 
 /** The steps of a repair. Each has its own deadline. */

@@ -5,11 +5,11 @@
  * now, even if the engine holds a restored backup.
  */
 
-import { byteReader } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
-import { DecodeError } from '../../core/codec/decode-error'
-import { sizeOfValue } from '../../core/codec/size-writer'
-import type { Json } from '../../core/codec/value'
+import { byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
+import { sizeOfValue } from '../../codec/size-writer'
+import type { Json } from '../../codec/value'
 import { StorageError } from '../../store/adapter'
 import type { LogSource } from '../log-reader'
 import type { ClientFilter } from '../options'

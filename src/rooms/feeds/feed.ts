@@ -1,6 +1,6 @@
 /** The types of feeds, which copy the changed rows of rooms to another system. */
 
-import type { Weak } from '../../guarantees/weak/declaration'
+import type { Weak } from '../../schema/fields/weak'
 import type { AnyCrdt, Value } from '../../types/contract'
 
 /** The values of all fields that a room saves, by name. Weak fields are not saved. */

@@ -7,7 +7,7 @@
  * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` the keys by field. Each is one value in a `checked` frame.
  */
 
-import type { Json } from '../../core/codec/value'
+import type { Json } from '../../codec/value'
 import type { Scalar } from '../../core/collections/key'
 import { ifReadable } from '../../guarantees/quorum/copy'
 import { numbersOf } from '../../node/replicated/load'

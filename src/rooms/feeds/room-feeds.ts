@@ -2,7 +2,7 @@
 
 import { createHash, randomBytes } from 'node:crypto'
 import { invariant, show } from '../../core/base/error'
-import type { Schema } from '../../guarantees/schema'
+import type { Schema } from '../../schema/schema'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
 import { type Plan, shownFields } from '../../store/plan'

@@ -5,9 +5,9 @@
  * of the number and the length, too, so that a frame lost, doubled, replayed, overtaken or cut is found without telling either. A message
  * that does not fit goes as `part` frames before its `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
  */
-import { partOfBytes } from '../../core/codec/byte-values'
-import { checksum, putUint32, uint32At } from '../../core/codec/checksum'
-import { DecodeError } from '../../core/codec/decode-error'
+import { partOfBytes } from '../../codec/byte-values'
+import { checksum, putUint32, uint32At } from '../../codec/checksum'
+import { DecodeError } from '../../codec/decode-error'
 
 /** What a frame is for. */
 export type FrameKind = (typeof frameKinds)[number]

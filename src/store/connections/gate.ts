@@ -4,7 +4,7 @@
  * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
  */
 import type { Connection } from '../adapter'
-import { roomNameIn } from '../own-room'
+import { roomNameIn } from '../persistence/own-room'
 import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './grant'
 import type { Hello } from './hello'
 import type { Gate, Link } from './link'

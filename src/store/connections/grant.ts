@@ -1,10 +1,10 @@
 /**
  * The permissions of one side of a connection at the other, as they are sent and kept. `rules.ts` decides them.
  */
-import { type ByteReader, readerLender } from '../../core/codec/byte-reader'
-import { byteWriter } from '../../core/codec/byte-writer'
-import { DecodeError } from '../../core/codec/decode-error'
-import type { Json } from '../../core/codec/value'
+import { type ByteReader, readerLender } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
+import type { Json } from '../../codec/value'
 
 /** A peer's `Permissions` with all defaults filled in. */
 export interface Grant {

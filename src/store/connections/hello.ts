@@ -3,8 +3,8 @@
  *
  * Everything in it is claimed, not proved: `authorize` decides whether to believe it.
  */
-import { byteWriter } from '../../core/codec/byte-writer'
-import { DecodeError } from '../../core/codec/decode-error'
+import { byteWriter } from '../../codec/byte-writer'
+import { DecodeError } from '../../codec/decode-error'
 import { checkedRoom, readBody } from './grant'
 
 /** The handshake that each peer sends first. `authorize` receives it. */

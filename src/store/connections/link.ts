@@ -5,11 +5,12 @@
  * follows when the peer is accepted, with its permissions. Messages follow both welcomes. An invalid frame, silence or too much input
  * closes this connection and no other. `links.ts` chooses between several connections to one peer.
  */
+
+import { DecodeError } from '../../codec/decode-error'
 import { escapeControls } from '../../core/base/escape'
-import { DecodeError } from '../../core/codec/decode-error'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
-import { type OwnRoom, otherRoom } from '../own-room'
+import { type OwnRoom, otherRoom } from '../persistence/own-room'
 import { afterTurn, soon } from '../platform'
 import { Queue } from '../queue'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'

@@ -7,11 +7,11 @@
 
 import { explained } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
+import type { Rejection } from '../access/rule-check'
 import type { Connection } from '../adapter'
 import { FewMap, FewSet } from '../few'
 import type { StoreOptions } from '../options'
 import { type Clock, logWarning } from '../platform'
-import type { Rejection } from '../rule-check'
 import type { LinkEnd } from './link-events'
 
 /** What refusals need of a store. */

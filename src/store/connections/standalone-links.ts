@@ -1,7 +1,7 @@
 /** The connection layer without a store, for testing transports. It is bundled only when used. */
 import { connectionCodec, lastShort } from '../../node/wire/connection-codec'
 import type { Connection, ConnectionHandlers } from '../adapter'
-import type { OwnRoom } from '../own-room'
+import type { OwnRoom } from '../persistence/own-room'
 import { systemClock } from '../platform'
 import { repeating } from '../timers'
 import { gateOf, permit } from './gate'

@@ -9,9 +9,9 @@
  * Source: Vuillemin, "A Unifying Look at Data Structures" (CACM 1980), section 3: Cartesian trees.
  */
 
-import type { Runs } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, eachReplica, type ReplicaMap } from '../../core/clock/replica-map'
+import type { Runs } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, eachReplica, type ReplicaMap } from '../../clocks/replica-map'
 import { type Run, rootRun } from './run'
 import { eachRun, type RunIndex } from './run-index'
 import type { Content } from './span'

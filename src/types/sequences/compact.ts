@@ -13,10 +13,10 @@ import {
   contextOfDots,
   emptyContext,
   prefixOf,
-} from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
-import { countReplicas, eachReplica, getOf, mapReplicas } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+} from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
+import { countReplicas, eachReplica, getOf, mapReplicas } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import type { Horizon } from '../contract'
 import { deletionsWithin } from './delete-log'
 import { dropElements } from './drop'

@@ -2,11 +2,11 @@
  * What the elements of a sequence hold, and how it is written: units of text, values, or replicated data.
  */
 
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import type { VersionVector } from '../../core/clock/version-vector'
-import type { Reader, Writer } from '../../core/codec/format'
-import { packer } from '../../core/codec/pack'
+import type { CausalContext } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import type { VersionVector } from '../../clocks/version-vector'
+import type { Reader, Writer } from '../../codec/format'
+import { packer } from '../../codec/pack'
 import { type Gap, type Seen, touchesOnlyNamed } from '../contract'
 import type { Editor } from './editor'
 import type { Revivals } from './revival'

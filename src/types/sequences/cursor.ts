@@ -2,9 +2,9 @@
  * Stable cursors: positions in a sequence that follow their elements during concurrent edits.
  */
 
+import { type Dot, dot, dotText } from '../../clocks/dot'
+import { getOf } from '../../clocks/replica-map'
 import { invariant, show } from '../../core/base/error'
-import { type Dot, dot, dotText } from '../../core/clock/dot'
-import { getOf } from '../../core/clock/replica-map'
 import { findRun } from './run-index'
 import type { Content } from './span'
 import { dotAtIndex, indexAtPath, type Path, pathIn, seekElement, spanAt } from './span-tree'

@@ -5,10 +5,10 @@
  * on an element of another writer waits for it. Left out: elements that hold replicated data.
  */
 
-import { addRange, type CausalContext, emptyContext, joinContexts } from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
+import { addRange, type CausalContext, emptyContext, joinContexts } from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
 import type { Cutting } from '../contract'
 import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { type Editor, edit } from './editor'

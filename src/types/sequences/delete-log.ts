@@ -5,9 +5,10 @@
  * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
  * replaced when it grows; earlier entries stand in a tree that versions share.
  */
+
+import type { Runs } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { withShapeKept } from '../../core/base/prototype'
-import type { Runs } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
 import {
   firstOf,
   itemsOf,

@@ -5,12 +5,12 @@
  * dots that are neither, those of other parts of a datum, are told, as skipped.
  */
 
-import type { Runs } from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
-import { findReplica, type ReplicaId } from '../../core/clock/replica-id'
-import { unzigzag, zigzag } from '../../core/codec/byte-format'
-import type { Reader, Writer } from '../../core/codec/format'
-import { packer } from '../../core/codec/pack'
+import type { Runs } from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import { findReplica, type ReplicaId } from '../../clocks/replica-id'
+import { unzigzag, zigzag } from '../../codec/byte-format'
+import type { Reader, Writer } from '../../codec/format'
+import { packer } from '../../codec/pack'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, makeDeletion } from './delete-log'
 import { runLengthMax } from './run'
 

@@ -4,9 +4,9 @@
  * A part of the logs is skipped by its summary: the set of the elements that it deletes. Parts that are still being edited would need a
  * new summary for each version. So a part gets one only after a number of searches in proportion to its size.
  */
-import { type CausalContext, contextOfDots, runReaching } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { everyReplica, getOf, type ReplicaMap } from '../../core/clock/replica-map'
+import { type CausalContext, contextOfDots, runReaching } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { everyReplica, getOf, type ReplicaMap } from '../../clocks/replica-map'
 import { isInner, type Sorted } from '../../core/collections/sorted'
 import { type DeleteLog, type Deletion, deletionsOf } from './delete-log'
 import type { WriterLog } from './state'

@@ -13,10 +13,10 @@ import {
   sameContexts,
   subtractContexts,
   subtractRuns,
-} from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { mapReplicas } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { mapReplicas } from '../../clocks/replica-map'
 import type { Seen } from '../contract'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'

@@ -4,9 +4,9 @@
  * An editor starts from a state and gives one; in between it is the only thing that changes. With an owner's token it edits
  * the nodes that carry it in place, else it copies each path. Indices count elements that show.
  */
-import type { Dot } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { countReplicas, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../../core/clock/replica-map'
+import type { Dot } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../../clocks/replica-map'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
 import { hangsOn, left, makeRun, type Run, right, rootRun } from './run'
 import { addRun, findRun, type RunIndex } from './run-index'

@@ -2,9 +2,9 @@
  * Time travel: a sequence as it was when just some dots had been seen, and a sequence without its past.
  */
 
+import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '../../clocks/causal-context'
+import { countReplicas, eachReplica, getOf, mapReplicas } from '../../clocks/replica-map'
 import { InvariantError } from '../../core/base/error'
-import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '../../core/clock/causal-context'
-import { countReplicas, eachReplica, getOf, mapReplicas } from '../../core/clock/replica-map'
 import { deleteLogWithin, lastDot } from './delete-log'
 import { dropElements, unseenPieces } from './drop'
 import { edit, finish } from './editor'

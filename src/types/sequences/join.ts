@@ -14,10 +14,10 @@ import {
   joinContexts,
   sameContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
-import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../../core/clock/replica-map'
-import { joinVersions, type VersionVector } from '../../core/clock/version-vector'
+} from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMaps } from '../../clocks/replica-map'
+import { joinVersions, type VersionVector } from '../../clocks/version-vector'
 import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import { keepsShared, type Seen, touchesOnlyNamed } from '../contract'
 import { type ElementRules, mayLose } from './content'

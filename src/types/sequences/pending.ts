@@ -2,15 +2,9 @@
  * What waits: pieces whose parents have not arrived, and what is known of elements that have not.
  */
 
-import {
-  contextsDisjoint,
-  emptyContext,
-  type Runs,
-  rangeContext,
-  subtractContexts,
-} from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
+import { contextsDisjoint, emptyContext, type Runs, rangeContext, subtractContexts } from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
 import { itemsOf, replaceItems, type Selector } from '../../core/collections/sorted'
 import type { ElementRules } from './content'
 import { type Editor, flush } from './editor'

@@ -2,13 +2,13 @@
  * Reads the placed part of a sequence: columns into runs, spans and a tree. Linear in the spans.
  */
 
-import type { Runs } from '../../core/clock/causal-context'
-import { counterMax } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { type ReplicaMap, sortedReplicaMap } from '../../core/clock/replica-map'
-import { unzigzag } from '../../core/codec/byte-format'
-import type { Reader } from '../../core/codec/format'
-import { packer } from '../../core/codec/pack'
+import type { Runs } from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { type ReplicaMap, sortedReplicaMap } from '../../clocks/replica-map'
+import { unzigzag } from '../../codec/byte-format'
+import type { Reader } from '../../codec/format'
+import { packer } from '../../codec/pack'
 import { impliedParents, insertedBy, orderedRuns, type Parents } from './columns'
 import type { ContentKind } from './content'
 import { comparePositions, left, makeRun, type Run, right, rootRun, runLengthMax } from './run'

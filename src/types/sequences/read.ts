@@ -2,9 +2,9 @@
  * Reads what `write.ts` writes, trusting nothing.
  */
 
-import { sameContexts } from '../../core/clock/causal-context'
-import { compareDots, counterMax } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
+import { sameContexts } from '../../clocks/causal-context'
+import { compareDots, counterMax } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
 import {
   countReplicas,
   emptyReplicaMap,
@@ -12,10 +12,10 @@ import {
   getOf,
   mapReplicas,
   type ReplicaMap,
-} from '../../core/clock/replica-map'
-import { unzigzag } from '../../core/codec/byte-format'
-import type { Reader } from '../../core/codec/format'
-import { readContext, readReplicaMap, readVector } from '../../core/codec/replica-map'
+} from '../../clocks/replica-map'
+import { unzigzag } from '../../codec/byte-format'
+import type { Reader } from '../../codec/format'
+import { readContext, readReplicaMap, readVector } from '../../codec/replica-map'
 import type { ContentKind } from './content'
 import { type DeleteLog, firstDot } from './delete-log'
 import { readDeletions } from './deletion-columns'

@@ -3,7 +3,7 @@
  * written.
  */
 
-import { mapReplicas } from '../../core/clock/replica-map'
+import { mapReplicas } from '../../clocks/replica-map'
 import { makeRun, type Run, rootRun } from './run'
 import { eachRun, runIndexOf } from './run-index'
 import type { Content, Span } from './span'

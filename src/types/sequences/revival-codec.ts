@@ -2,8 +2,8 @@
  * The canonical form of revivals: their ranges, each with its revocations unless they are those of the range before, and then all
  * their content in one piece.
  */
-import { compareDots, counterMax, type Dot } from '../../core/clock/dot'
-import type { Reader, Writer } from '../../core/codec/format'
+import { compareDots, counterMax, type Dot } from '../../clocks/dot'
+import type { Reader, Writer } from '../../codec/format'
 import type { ContentKind } from './content'
 import {
   holderOf,

@@ -5,11 +5,11 @@
  * docs/internals/sequence.md explains the rules.
  */
 
-import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
-import { compareDots, type Dot } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
+import { compareDots, type Dot } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import { countLeading, spliced } from '../../core/collections/search'
 import { type Content, concatenated } from './span'
 

@@ -12,10 +12,10 @@ import {
   eachDotRange,
   hasSeen,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
-import { getOf } from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+} from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
+import { getOf } from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
 import { partOfDeletion } from './delete-log'
 import { eachDeletionNear } from './deletion-search'
 import { type Editor, edit, finish, replacePart } from './editor'

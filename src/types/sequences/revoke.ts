@@ -1,9 +1,9 @@
 /**
  * Makes the revocations of an undo.
  */
-import { type CausalContext, eachDotRange } from '../../core/clock/causal-context'
-import { compareDots, type Dot, dotText } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
+import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
+import { compareDots, type Dot, dotText } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
 import type { Scope } from '../contract'
 import { edit } from './editor'
 import {

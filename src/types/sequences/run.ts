@@ -9,8 +9,9 @@
  * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest id first.
  * Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
  */
+
+import type { ReplicaId } from '../../clocks/replica-id'
 import { sharedBy } from '../../core/base/memo'
-import type { ReplicaId } from '../../core/clock/replica-id'
 
 /** The side of its parent on which a run starts: 0 for left, 1 for right. */
 export type Side = 0 | 1

@@ -2,7 +2,7 @@
  * The reasons of a text or a list of values.
  */
 
-import { dotText } from '../../core/clock/dot'
+import { dotText } from '../../clocks/dot'
 import type { Contribution, Facets } from '../contract'
 import type { Content } from './span'
 import { eachSpan } from './span-tree'

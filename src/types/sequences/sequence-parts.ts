@@ -1,8 +1,8 @@
 /**
  * All of a sequence's descriptor but its identity, view and mutators, for any kind of content.
  */
-import { type CollectedDots, contextOfDots, joinContexts, subtractContexts } from '../../core/clock/causal-context'
-import { countReplicas, emptyReplicaMap } from '../../core/clock/replica-map'
+import { type CollectedDots, contextOfDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
 import type { Crdt } from '../contract'
 import { compactSequence } from './compact'
 import type { ContentKind, ElementRules } from './content'

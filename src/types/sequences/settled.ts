@@ -1,8 +1,8 @@
 /**
  * Decides which stamped writes compaction may drop.
  */
-import { hasSeen } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
+import { hasSeen } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import type { Horizon } from '../contract'
 
 /** Returns true if a write is stable, and too old for a change of an offline client to compete with it. */

@@ -15,10 +15,10 @@ import {
   hasSeen,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import { countReplicas, emptyReplicaMap, mapReplicas, type ReplicaMap } from '../../core/clock/replica-map'
-import { joinVersions } from '../../core/clock/version-vector'
+} from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import { countReplicas, emptyReplicaMap, mapReplicas, type ReplicaMap } from '../../clocks/replica-map'
+import { joinVersions } from '../../clocks/version-vector'
 import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import type { Gap } from '../contract'
 import { deletedUpTo } from './compact'

@@ -7,8 +7,8 @@
  * but never join; `treeOf` rebuilds a compact tree.
  */
 
+import type { Dot } from '../../clocks/dot'
 import { sharedBy } from '../../core/base/memo'
-import type { Dot } from '../../core/clock/dot'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
 

@@ -6,8 +6,6 @@
  * changes applied.
  */
 
-import { sharedBy } from '../../core/base/memo'
-import { withShapeKept } from '../../core/base/prototype'
 import {
   type CausalContext,
   type CollectedDots,
@@ -15,8 +13,8 @@ import {
   contextOfDots,
   joinContexts,
   type Runs,
-} from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
+} from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
 import {
   countReplicas,
   eachReplica,
@@ -24,8 +22,10 @@ import {
   everyDifferentReplica,
   getOf,
   type ReplicaMap,
-} from '../../core/clock/replica-map'
-import type { VersionVector } from '../../core/clock/version-vector'
+} from '../../clocks/replica-map'
+import type { VersionVector } from '../../clocks/version-vector'
+import { sharedBy } from '../../core/base/memo'
+import { withShapeKept } from '../../core/base/prototype'
 import type { Sorted } from '../../core/collections/sorted'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
 import type { Revivals } from './revival'

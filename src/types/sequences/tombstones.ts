@@ -12,10 +12,10 @@ import {
   emptyContext,
   type Runs,
   runReaching,
-} from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { getOf } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
 import { countLeading, spliced } from '../../core/collections/search'
 import { itemsOf, type Sorted } from '../../core/collections/sorted'
 import { type Editor, edit, markDeleted, replacePart, runsOf } from './editor'

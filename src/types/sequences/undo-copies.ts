@@ -2,8 +2,8 @@
  * Brings back, as copies under fresh dots, elements whose tombstones are not there: a compaction has dropped them, or the whole
  * sequence is being copied to another place.
  */
-import type { CausalContext } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
+import type { CausalContext } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import type { Restored, Scope } from '../contract'
 import { edit, finish, insertAtStart, insertBehind, isFound } from './editor'
 import { eachRange } from './pending'

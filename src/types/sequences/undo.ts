@@ -12,10 +12,10 @@ import {
   eachDotRange,
   joinContexts,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { everyDifferentReplica } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { everyDifferentReplica } from '../../clocks/replica-map'
 import type { Restored, Scope } from '../contract'
 import { type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
 import { edit } from './editor'

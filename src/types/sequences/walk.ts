@@ -5,7 +5,7 @@
  * second sequence may come from elsewhere and share nothing: its runs are then looked up among those of the first, and
  * made anew below them where they are missing, since order is a matter of run objects of one family.
  */
-import { getOf, type ReplicaMap } from '../../core/clock/replica-map'
+import { getOf, type ReplicaMap } from '../../clocks/replica-map'
 import { cutOf } from './integrate'
 import { comparePositions, makeRun, type Run, rootRun } from './run'
 import { findRun } from './run-index'

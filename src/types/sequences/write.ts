@@ -5,13 +5,13 @@
  * written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
  */
 
-import { eachDotRange, hasSeen, subtractContexts } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { eachReplica, mapReplicas } from '../../core/clock/replica-map'
-import { zigzag } from '../../core/codec/byte-format'
-import type { Writer } from '../../core/codec/format'
-import { packer } from '../../core/codec/pack'
-import { writeContext, writeVector } from '../../core/codec/replica-map'
+import { eachDotRange, hasSeen, subtractContexts } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { eachReplica, mapReplicas } from '../../clocks/replica-map'
+import { zigzag } from '../../codec/byte-format'
+import type { Writer } from '../../codec/format'
+import { packer } from '../../codec/pack'
+import { writeContext, writeVector } from '../../codec/replica-map'
 import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
 import type { ContentKind } from './content'
 import { deletionsOf } from './delete-log'

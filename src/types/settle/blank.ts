@@ -2,10 +2,10 @@
  * Reduces the delta of a rejected change to what later changes may refer to: its sequence elements, as tombstones.
  */
 
-import { emptyContext, hasSeen } from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
-import { isInitialWriter } from '../../core/clock/initial-writer'
-import { emptyReplicaMap } from '../../core/clock/replica-map'
+import { emptyContext, hasSeen } from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
+import { isInitialWriter } from '../../clocks/initial-writer'
+import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { AnyCrdt, State } from '../contract'
 import type { BlankOf } from '../rejectable'
 import { settled } from '../sequences/join'

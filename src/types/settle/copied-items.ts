@@ -3,8 +3,8 @@
  * This file turns an edit of the copy into an edit of the original.
  */
 
-import { type CollectedDots, collectDot, contextOfDots } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
+import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import type { AnyCrdt } from '../contract'
 import { showsSameWhole } from '../looks-same'
 import { edit, insertAt } from '../sequences/editor'

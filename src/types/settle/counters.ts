@@ -2,9 +2,9 @@
  * Rebases counters. Their rows hold running totals, which include the amounts of the writer's rejected changes.
  */
 
-import { hasSeen } from '../../core/clock/causal-context'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { everyReplica, getOf, mapDifferentReplicas, mapReplicas, setOf } from '../../core/clock/replica-map'
+import { hasSeen } from '../../clocks/causal-context'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { everyReplica, getOf, mapDifferentReplicas, mapReplicas, setOf } from '../../clocks/replica-map'
 import { type BoundedCounterState, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
 import type { AnyCrdt } from '../contract'
 import { type CounterRow, type CounterState, makeRow, noRow } from '../counter-rows'

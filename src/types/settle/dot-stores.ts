@@ -2,8 +2,8 @@
  * Rebases dot stores. A write that replaces a value also replaces the values that rejected changes had removed.
  */
 
-import { type CausalContext, emptyContext, hasSeen } from '../../core/clock/causal-context'
-import { compareDots, type Dot } from '../../core/clock/dot'
+import { type CausalContext, emptyContext, hasSeen } from '../../clocks/causal-context'
+import { compareDots, type Dot } from '../../clocks/dot'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'

@@ -2,7 +2,7 @@
  * Recognizes the usual changes whose undo cannot bring back rejected content, so that settling need not try it.
  */
 
-import { countReplicas, everyReplica } from '../../core/clock/replica-map'
+import { countReplicas, everyReplica } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
 import { type DotFun, isLive } from '../dot-fun'

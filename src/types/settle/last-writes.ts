@@ -3,7 +3,7 @@
  * without a trace, but the undo history of the next writer still has it.
  */
 
-import { type CausalContext, hasSeen } from '../../core/clock/causal-context'
+import { type CausalContext, hasSeen } from '../../clocks/causal-context'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun } from '../dot-fun'
 import { hasParts, isDotStore, joinDeltas, mapParts, somePart } from './structure'

@@ -2,8 +2,8 @@
  * Widens and narrows the deltas that clear a whole row.
  */
 
-import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../core/clock/causal-context'
-import { countReplicas, emptyReplicaMap, mapReplicas } from '../../core/clock/replica-map'
+import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../clocks/causal-context'
+import { countReplicas, emptyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import { type CounterState, makeRow } from '../counter-rows'
 import { type DotFun, isLive, removeLive } from '../dot-fun'

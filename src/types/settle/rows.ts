@@ -2,8 +2,8 @@
  * Rebases the rows of maps and movable lists. `row-marks.ts` describes their marks.
  */
 
-import { type CollectedDots, collectDot, contextOfDots, emptyContext } from '../../core/clock/causal-context'
-import { compareDots } from '../../core/clock/dot'
+import { type CollectedDots, collectDot, contextOfDots, emptyContext } from '../../clocks/causal-context'
+import { compareDots } from '../../clocks/dot'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { dotEntry, emptyDotFun, isLive } from '../dot-fun'

@@ -10,9 +10,9 @@ import {
   hasSeen,
   rangeContext,
   subtractContexts,
-} from '../../core/clock/causal-context'
-import { compareDots, type Dot } from '../../core/clock/dot'
-import { getOf } from '../../core/clock/replica-map'
+} from '../../clocks/causal-context'
+import { compareDots, type Dot } from '../../clocks/dot'
+import { getOf } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import { deletionsWithin } from '../sequences/delete-log'
 import { edit, insertAtStart, insertBehind, runsOf } from '../sequences/editor'

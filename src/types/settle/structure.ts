@@ -5,10 +5,10 @@
  * one, whatever its tag.
  */
 
-import { type CausalContext, emptyContext } from '../../core/clock/causal-context'
-import type { Dot } from '../../core/clock/dot'
-import type { ReplicaId } from '../../core/clock/replica-id'
-import { emptyReplicaMap, firstReplica, getOf, type ReplicaMap } from '../../core/clock/replica-map'
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { emptyReplicaMap, firstReplica, getOf, type ReplicaMap } from '../../clocks/replica-map'
 import { type AnyChamp, champEntries, champGet, champOf, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import { type CarriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'

@@ -2,7 +2,7 @@
  * Rebases trees. Moves need no correction, because stamps order them and positions are whole paths.
  */
 
-import { emptyContext } from '../../core/clock/causal-context'
+import { emptyContext } from '../../clocks/causal-context'
 import { champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { hasLive, joinDotFuns, latestEntry, liveEntries, removeLive } from '../dot-fun'

@@ -2,7 +2,7 @@
  * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not list it.
  */
 
-import { type CausalContext, collectDot, contextOfDots } from '../../core/clock/causal-context'
+import { type CausalContext, collectDot, contextOfDots } from '../../clocks/causal-context'
 import { itemsOf } from '../../core/collections/sorted'
 import type { AnyCrdt } from '../contract'
 import { heldAt, type ListState } from '../sequences/list/list-edit'

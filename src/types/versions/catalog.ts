@@ -2,7 +2,7 @@
  * Rebuilds built-in types from their outlines. It imports none of them, so a page downloads only the types that it meets.
  */
 
-import { type Json, valuesEqual } from '../../core/codec/value'
+import { type Json, valuesEqual } from '../../codec/value'
 import { type AnyCrdt, emitClear } from '../contract'
 import type * as lattices from '../lattice'
 import type { Lattice } from '../lattice'

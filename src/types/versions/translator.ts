@@ -2,9 +2,9 @@
  * Reads the positional bytes of other versions, and supplies the types of carried fields.
  */
 
+import type { Reader } from '../../codec/format'
 import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
-import type { Reader } from '../../core/codec/format'
 import type { CarriedField } from '../carried'
 import { admitCarried, withCarried } from '../carried'
 import { carriedField } from '../carried-field'

@@ -2,8 +2,8 @@
  * Reads the bytes of other versions of a program. The named form with declared fields needs nothing more; all else needs a translator.
  */
 
+import type { Reader } from '../../codec/format'
 import { show } from '../../core/base/error'
-import type { Reader } from '../../core/codec/format'
 import { hashKey } from '../../core/collections/key'
 import { admitCarried, type CarriedField, compareFields, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'

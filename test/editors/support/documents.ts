@@ -1,6 +1,6 @@
 // Stored documents for the tests of Quill and Lexical.
 
-import type { Json } from '../../../src/core/codec/value'
+import type { Json } from '../../../src/codec/value'
 import type { Dice } from './driver'
 
 type Marks = Record<string, Json>

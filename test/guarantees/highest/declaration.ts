@@ -2,7 +2,7 @@
  * A toy guarantee, made by the guide in CONTRIBUTING.md: a high score that never goes down.
  */
 
-import type { GuaranteeFacts } from '../../../src/guarantees/facts'
+import type { GuaranteeFacts } from '../../../src/schema/facts'
 import type { Register } from '../../../src/types/register'
 import { register } from '../../../src/types/register'
 

@@ -1,8 +1,8 @@
 // The usual mistakes of nodes that count on their connections, each as a wrapper around a right one.
 
 import { type AnyCrdt, decode, emptyContext, type SyncMessage } from 'meldkit'
-import { byteReader } from '../../../src/core/codec/byte-reader'
-import { byteWriter } from '../../../src/core/codec/byte-writer'
+import { byteReader } from '../../../src/codec/byte-reader'
+import { byteWriter } from '../../../src/codec/byte-writer'
 import type { Inbox } from '../../../src/node/sync/inbox'
 import { outboxEnd, outboxInterval } from '../../../src/node/sync/outbox'
 import type { Peer, SyncState } from '../../../src/node/sync/sync-state'

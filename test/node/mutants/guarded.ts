@@ -1,9 +1,9 @@
 // The usual mistakes with peers that may read but not write, each as a wrapper around right members.
 
-import { valuesEqual } from '../../../src/core/codec/value'
+import { valuesEqual } from '../../../src/codec/value'
 import type { StrongAsk, StrongMessage } from '../../../src/guarantees/strong/messages'
 import type { StrongAcceptor } from '../../../src/guarantees/strong/state'
-import { isBelow } from '../../../src/quorum/ballot'
+import { isBelow } from '../../../src/quorum/protocols/ballot'
 import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { attacking, guardedMembers, isReader } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'

@@ -2,7 +2,7 @@
 
 import { emptyReplicaMap } from 'meldkit'
 import { tokenIn } from '../../../src/guarantees/session/frontier'
-import { tokenOf } from '../../../src/guarantees/session/token'
+import { tokenOf } from '../../../src/schema/fields/session-token'
 import type { ClientOptions } from '../support/client-cluster'
 import { judges } from '../support/judges'
 

@@ -1,6 +1,6 @@
 // Messages of nodes as bytes with a checksum, as links send them: the simulator flips bits.
 
-import { checksum, putUint32, uint32At } from '../../../src/core/codec/checksum'
+import { checksum, putUint32, uint32At } from '../../../src/codec/checksum'
 import type { NodeMessage } from './full-node'
 import { decodeMessage, encodeMessage } from './full-node'
 

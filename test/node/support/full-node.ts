@@ -1,8 +1,8 @@
 // A node with the parts of all guarantees passed directly, and the types of all their messages, requests and states.
 
+import type { Limits } from '../../../src/codec/format'
 import type { Machine } from '../../../src/core/base/machine'
 import type { Self } from '../../../src/core/base/protocol'
-import type { Limits } from '../../../src/core/codec/format'
 import { ageCodec, agePart } from '../../../src/guarantees/bounded/part'
 import type { AgeMessage, Bounds, WithAges } from '../../../src/guarantees/bounded/state'
 import { epochs } from '../../../src/guarantees/membership/epochs'
@@ -10,7 +10,6 @@ import { operationsMaxDefault } from '../../../src/guarantees/membership/operati
 import { membershipPart } from '../../../src/guarantees/membership/part'
 import type { QuorumMessage } from '../../../src/guarantees/quorum/codec'
 import { quorumCodec } from '../../../src/guarantees/quorum/codec'
-import type { Quorum } from '../../../src/guarantees/quorum/declaration'
 import { quorumPart } from '../../../src/guarantees/quorum/part'
 import type { QuorumRequest, WithQuorum } from '../../../src/guarantees/quorum/state'
 import { type RecoveryMessage, recoveryCodec } from '../../../src/guarantees/recovery/codec'
@@ -43,6 +42,7 @@ import { schemaCodec } from '../../../src/node/schema/part'
 import { allExtensions } from '../../../src/node/sync/full-sync'
 import * as connection from '../../../src/node/wire/connection-codec'
 import * as wire from '../../../src/node/wire/wire'
+import type { Quorum } from '../../../src/schema/fields/quorum'
 import type { AnyCrdt } from '../../../src/types/contract'
 
 export type NodeMessage =

@@ -15,7 +15,7 @@ import {
   text,
   view,
 } from 'meldkit'
-import { hasSeen } from '../../../src/core/clock/causal-context'
+import { hasSeen } from '../../../src/clocks/causal-context'
 import { fieldSet } from '../../../src/node/field-set'
 import type { DataClass } from '../../../src/node/node-message'
 import { shownOf } from '../../../src/node/outbox/context'

@@ -24,7 +24,7 @@ import {
 } from 'meldkit'
 import type { History } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { hasSeen, subtractContexts } from '../../../src/core/clock/causal-context'
+import { hasSeen, subtractContexts } from '../../../src/clocks/causal-context'
 import { champEntries } from '../../../src/core/collections/champ'
 import { shownOf } from '../../../src/guarantees/weak/state'
 import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'

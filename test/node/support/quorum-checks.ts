@@ -2,7 +2,7 @@
 
 import { type AnyCrdt, type Delta, encode, merge, view } from 'meldkit'
 import { type History, type Operation, operationText, type Verdict } from 'meldkit/check'
-import { sameContexts } from '../../../src/core/clock/causal-context'
+import { sameContexts } from '../../../src/clocks/causal-context'
 import { champGet } from '../../../src/core/collections/champ'
 import type { NodeState } from './full-node'
 

@@ -17,8 +17,8 @@ import {
   text,
   view,
 } from 'meldkit'
+import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/clocks/causal-context'
 import { memoByIdentity } from '../../../src/core/base/memo'
-import { contextLeq, emptyContext, hasSeen, joinContexts } from '../../../src/core/clock/causal-context'
 import { shownOf } from '../../../src/node/outbox/context'
 import { receiptState } from '../../../src/store/receipts'
 import { type ConnectionsOptions, connections, dataClasses, type Wire } from './connections'

@@ -1,8 +1,8 @@
 // Plausible mistakes in the outbox. Each replaces one function of src/ with a wrapper while the model runs.
 
 import { emptyContext, merge } from 'meldkit'
-import type { ReplicaId } from '../../../src/core/clock/replica-id'
-import { getOf } from '../../../src/core/clock/replica-map'
+import type { ReplicaId } from '../../../src/clocks/replica-id'
+import { getOf } from '../../../src/clocks/replica-map'
 import * as checks from '../../../src/node/outbox/checks'
 import { followerOf, post, setFollower } from '../../../src/node/outbox/context'
 import { deciding } from '../../../src/node/outbox/deciding'

@@ -20,7 +20,7 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect } from 'vitest'
 import { WebSocket } from 'ws'
-import { emptyContext } from '../../../src/core/clock/causal-context'
+import { emptyContext } from '../../../src/clocks/causal-context'
 import type { NodeMessage } from '../../node/support/full-node'
 import type { Attacker } from './attacker'
 

@@ -1,7 +1,7 @@
 // One message of each kind, as a right node would send them.
 
 import { change, operationId, replica, replicaId, versionVector } from 'meldkit'
-import { emptyContext } from '../../../src/core/clock/causal-context'
+import { emptyContext } from '../../../src/clocks/causal-context'
 import { encodeHead, fragmentsOf, nextFragment } from '../../../src/node/sync/fragments/fragment'
 import type { NodeMessage } from '../../node/support/full-node'
 import { nameOfAttacker } from './attacker'

@@ -3,9 +3,9 @@
 
 import { ok } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'
-import { acceptor } from '../../../src/quorum/acceptor'
-import { type Ballot, isBelow, isSameBallot } from '../../../src/quorum/ballot'
-import type { CasAnswer, CasEffect, CasEvent, CasStep } from '../../../src/quorum/cas-operation'
+import { acceptor } from '../../../src/quorum/protocols/acceptor'
+import { type Ballot, isBelow, isSameBallot } from '../../../src/quorum/protocols/ballot'
+import type { CasAnswer, CasEffect, CasEvent, CasStep } from '../../../src/quorum/protocols/cas-operation'
 import { isDeep } from '../../support/depth'
 import {
   type AnyCasOperation,

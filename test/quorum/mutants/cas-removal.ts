@@ -1,10 +1,15 @@
 // Mistakes in removing deleted CASPaxos registers, each in one part, and how many schedules must suffice to see it.
 
 import { champGet } from '../../../src/core/collections/champ'
-import { type AcceptorFloor, type AcceptorsState, acceptors, type RegisterAsk } from '../../../src/quorum/acceptors'
-import { ballotOf, isBelow } from '../../../src/quorum/ballot'
-import { casRemove } from '../../../src/quorum/cas-removal'
-import type { OperationEffect } from '../../../src/quorum/operation'
+import {
+  type AcceptorFloor,
+  type AcceptorsState,
+  acceptors,
+  type RegisterAsk,
+} from '../../../src/quorum/protocols/acceptors'
+import { ballotOf, isBelow } from '../../../src/quorum/protocols/ballot'
+import { casRemove } from '../../../src/quorum/protocols/cas-removal'
+import type { OperationEffect } from '../../../src/quorum/protocols/operation'
 import type { RemovalClusterOptions, RemovalReplica } from '../support/removal-cluster'
 import { counted } from '../support/systems'
 

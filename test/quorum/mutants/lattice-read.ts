@@ -1,8 +1,8 @@
 // Mistakes with reads of values that only grow, with the mean number of schedules that showed them elsewhere.
 
 import { ok } from 'meldkit'
-import type { LatticeAnswer, LatticeAsk } from '../../../src/quorum/lattice-replica'
-import type { ReplicaFunction } from '../../../src/quorum/operation'
+import type { LatticeAnswer, LatticeAsk } from '../../../src/quorum/protocols/lattice-replica'
+import type { ReplicaFunction } from '../../../src/quorum/protocols/operation'
 import type { AnyLatticeOperation, Bits, LatticeClusterOptions } from '../support/lattice-cluster'
 import { counted } from '../support/systems'
 

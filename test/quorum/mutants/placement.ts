@@ -1,7 +1,7 @@
 // Rendezvous hashing with zones as its definition says, sorting everything; and with the mistakes that people make in it.
 
 import { ln, type PlacementMember } from 'meldkit'
-import { keyHash, pairHash } from '../../../src/quorum/key-hash'
+import { keyHash, pairHash } from '../../../src/quorum/systems/key-hash'
 
 export interface PlacementRules {
   /** Members are found by their place in the list. */

@@ -1,7 +1,12 @@
 // One operation and some replicas, with every message delivered by hand: for stories in which the order matters.
 
 import type { Outcome } from 'meldkit'
-import type { Operation, OperationEffect, OperationEvent, ReplicaFunction } from '../../../src/quorum/operation'
+import type {
+  Operation,
+  OperationEffect,
+  OperationEvent,
+  ReplicaFunction,
+} from '../../../src/quorum/protocols/operation'
 
 export interface Table<Replica, Ask, Answer> {
   readonly states: Map<string, Replica>

@@ -3,11 +3,16 @@
 import { type OperationId, type Outcome, operationId, operationIdParts, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable, illegal, type Model } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
-import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from '../../../src/quorum/acceptor'
-import type { CasAnswer, CasHint, CasOperation, CasOptions } from '../../../src/quorum/cas-operation'
-import { casChange, casRead } from '../../../src/quorum/cas-paxos'
-import type { CasChange, CasState } from '../../../src/quorum/cas-state'
-import type { ReplicaFunction } from '../../../src/quorum/operation'
+import {
+  type AcceptorAnswer,
+  type AcceptorAsk,
+  type AcceptorState,
+  acceptor,
+} from '../../../src/quorum/protocols/acceptor'
+import type { CasAnswer, CasHint, CasOperation, CasOptions } from '../../../src/quorum/protocols/cas-operation'
+import { casChange, casRead } from '../../../src/quorum/protocols/cas-paxos'
+import type { CasChange, CasState } from '../../../src/quorum/protocols/cas-state'
+import type { ReplicaFunction } from '../../../src/quorum/protocols/operation'
 import { type HostMessage, type HostState, host } from './host'
 import { counted } from './systems'
 

@@ -1,7 +1,7 @@
 // A node that holds one replica and runs operations for its clients: the least that simulates both. For tests only.
 
 import type { Machine, OperationId, Outcome, ProtocolEffect, ProtocolEvent } from 'meldkit'
-import type { Operation, OperationEvent, ReplicaFunction } from '../../../src/quorum/operation'
+import type { Operation, OperationEvent, ReplicaFunction } from '../../../src/quorum/protocols/operation'
 
 // biome-ignore lint/suspicious/noExplicitAny: the states of operations are their own.
 type AnyOperation<Ask, Answer, Value> = Operation<any, Ask, Answer, Value>

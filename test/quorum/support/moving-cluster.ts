@@ -3,18 +3,23 @@
 import { type OperationId, type Outcome, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import type { Scenario } from 'meldkit/simulate'
-import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from '../../../src/quorum/acceptor'
-import type { CasAnswer, CasOperationState } from '../../../src/quorum/cas-operation'
-import { casChange, casRead } from '../../../src/quorum/cas-paxos'
+import {
+  type AcceptorAnswer,
+  type AcceptorAsk,
+  type AcceptorState,
+  acceptor,
+} from '../../../src/quorum/protocols/acceptor'
+import type { CasAnswer, CasOperationState } from '../../../src/quorum/protocols/cas-operation'
+import { casChange, casRead } from '../../../src/quorum/protocols/cas-paxos'
 import {
   type FencedAnswer,
   type FencedAsk,
   type FencedState,
   fencedOperation,
   fencedReplica,
-} from '../../../src/quorum/fenced'
-import { joint } from '../../../src/quorum/joint'
-import type { QuorumSystem } from '../../../src/quorum/quorums'
+} from '../../../src/quorum/protocols/fenced'
+import { joint } from '../../../src/quorum/systems/joint'
+import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
 import { type Cas, changeOf } from './cas-cluster'
 import { goingOn } from './going-on'
 import { type HostMessage, type HostState, host } from './host'

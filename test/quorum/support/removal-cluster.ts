@@ -3,13 +3,18 @@
 import { type Outcome, randomInt } from 'meldkit'
 import { checkLinearizable, illegal, type Model } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
-import { type AcceptorsState, acceptors, type RegisterAnswer, type RegisterAsk } from '../../../src/quorum/acceptors'
-import { casDelete } from '../../../src/quorum/cas-changes'
-import type { CasHint, CasOptions } from '../../../src/quorum/cas-operation'
-import { casChange, casRead } from '../../../src/quorum/cas-paxos'
-import { type CasRemoval, casRemove } from '../../../src/quorum/cas-removal'
-import { type KeyedAsk, keyedOperation } from '../../../src/quorum/keyed'
-import type { Operation, OperationEffect, ReplicaFunction } from '../../../src/quorum/operation'
+import {
+  type AcceptorsState,
+  acceptors,
+  type RegisterAnswer,
+  type RegisterAsk,
+} from '../../../src/quorum/protocols/acceptors'
+import { casDelete } from '../../../src/quorum/protocols/cas-changes'
+import type { CasHint, CasOptions } from '../../../src/quorum/protocols/cas-operation'
+import { casChange, casRead } from '../../../src/quorum/protocols/cas-paxos'
+import { type CasRemoval, casRemove } from '../../../src/quorum/protocols/cas-removal'
+import { type KeyedAsk, keyedOperation } from '../../../src/quorum/protocols/keyed'
+import type { Operation, OperationEffect, ReplicaFunction } from '../../../src/quorum/protocols/operation'
 import { type HostMessage, type HostState, host } from './host'
 import { counted } from './systems'
 

@@ -1,7 +1,7 @@
 // Quorums by count, majorities if left out.
 
-import { counts } from '../../../src/quorum/counts'
-import type { QuorumSystem } from '../../../src/quorum/quorums'
+import { counts } from '../../../src/quorum/systems/counts'
+import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
 
 /** Read and write quorums of so many; majorities if left out. */
 export function counted(members: readonly string[], read?: number, write?: number): QuorumSystem {

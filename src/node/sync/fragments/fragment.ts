@@ -4,12 +4,12 @@
  * The head carries the causal context, and each fragment some entries. Fragments may arrive twice and in any order.
  */
 
+import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
+import { quickWriter } from '../../../codec/byte-writer'
+import { DecodeError } from '../../../codec/decode-error'
+import { seal, unseal } from '../../../codec/envelope'
+import type { Limits } from '../../../codec/format'
 import { heapSize } from '../../../core/base/heap-size'
-import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../core/clock/causal-context'
-import { quickWriter } from '../../../core/codec/byte-writer'
-import { DecodeError } from '../../../core/codec/decode-error'
-import { seal, unseal } from '../../../core/codec/envelope'
-import type { Limits } from '../../../core/codec/format'
 import type { AnyChamp } from '../../../core/collections/champ'
 import { champSlice } from '../../../core/collections/champ-part'
 import { decode, encode } from '../../../replica/encode'

@@ -1,8 +1,9 @@
 /**
  * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in one step.
  */
+
+import type { MemoryLimits } from '../../../codec/format'
 import { heapSize } from '../../../core/base/heap-size'
-import type { MemoryLimits } from '../../../core/codec/format'
 import type { AnyCrdt } from '../../../types/contract'
 import { scheduleAck, sendAck } from '../acks'
 import { applyDelta, catchInvalid } from '../apply-delta'

@@ -4,8 +4,8 @@
  * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The others follow when
  * the peer reports progress. Parts are used on reliable connections only.
  */
-import { DecodeError } from '../../../core/codec/decode-error'
-import { type MemoryLimits, sizeMaxDefault } from '../../../core/codec/format'
+import { DecodeError } from '../../../codec/decode-error'
+import { type MemoryLimits, sizeMaxDefault } from '../../../codec/format'
 import type { MessageOf } from '../sync-message'
 
 export type Fragment = MessageOf<'fragment'>

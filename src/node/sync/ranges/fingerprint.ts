@@ -5,8 +5,8 @@
  * node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones: compare only with trusted peers.
  */
 
+import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
-import { hashWriter } from '../../../core/codec/hash-writer'
 import { type AnyChamp, champNode, childAt, dataLength } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import type { AnyCrdt } from '../../../types/contract'

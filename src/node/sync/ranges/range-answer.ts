@@ -4,7 +4,7 @@
  * The caller must answer all queries of one comparison from the same version.
  */
 
-import type { Limits } from '../../../core/codec/format'
+import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champEntries, champOf } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'

@@ -8,8 +8,8 @@
  * already have that tree. Only one side keeps state. Answers carry entries, so a removal follows from the dots seen, not from absence.
  */
 
-import { type CausalContext, emptyContext } from '../../../core/clock/causal-context'
-import type { Limits } from '../../../core/codec/format'
+import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
+import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champEach, champEntries, champUpdate } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'

@@ -6,11 +6,11 @@
  * the other kind, in which the type is a number.
  */
 
-import type { CausalContext } from '../../../core/clock/causal-context'
-import { byteWriter } from '../../../core/codec/byte-writer'
-import { seal, unseal } from '../../../core/codec/envelope'
-import type { Limits, Reader, Writer } from '../../../core/codec/format'
-import { readContext, writeContext } from '../../../core/codec/replica-map'
+import type { CausalContext } from '../../../clocks/causal-context'
+import { byteWriter } from '../../../codec/byte-writer'
+import { seal, unseal } from '../../../codec/envelope'
+import type { Limits, Reader, Writer } from '../../../codec/format'
+import { readContext, writeContext } from '../../../codec/replica-map'
 import { popcount } from '../../../core/collections/champ'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'

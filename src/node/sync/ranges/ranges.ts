@@ -4,7 +4,7 @@
  * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts first continues.
  * The fingerprints of a large state are first computed over many timer steps.
  */
-import { emptyContext, joinContexts, sharedContext } from '../../../core/clock/causal-context'
+import { emptyContext, joinContexts, sharedContext } from '../../../clocks/causal-context'
 import { diff } from '../../../replica/diff'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'

@@ -4,9 +4,10 @@
  * Keys and texts are `bytea`, because `text` cannot hold NUL and depends on the database's encoding. The primary key
  * is a hash, because an index entry is limited to about 2,700 bytes.
  */
+
+import { isWellFormed } from '../../../clocks/replica-id'
 import { invariant, kindOf } from '../../../core/base/error'
-import { isWellFormed } from '../../../core/clock/replica-id'
-import { checkThat } from '../../checks'
+import { checkThat } from '../../systems/checks'
 import type { KvBackend } from '../backend'
 
 /** The part of a pg `Pool` or `Client`, of PGlite or of postgres.js that `postgresBackend` uses. */

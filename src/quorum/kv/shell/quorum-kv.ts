@@ -1,6 +1,6 @@
 /** `quorumKv` with this machine's clock, timers and random ids. */
-import { toBase64Url } from '../../../core/codec/base64url'
-import type { Json } from '../../../core/codec/value'
+import { toBase64Url } from '../../../codec/base64url'
+import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
 import { kvClient, type QuorumKv, type QuorumKvOptions } from '../client'
 

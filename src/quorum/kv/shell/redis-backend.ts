@@ -1,7 +1,8 @@
 /** One Redis server as a backend of `quorumKv`, through the application's own client. */
+
+import { isWellFormed } from '../../../clocks/replica-id'
 import { invariant, kindOf } from '../../../core/base/error'
-import { isWellFormed } from '../../../core/clock/replica-id'
-import { checkThat } from '../../checks'
+import { checkThat } from '../../systems/checks'
 import type { KvBackend } from '../backend'
 
 /** The part of an ioredis or node-redis client that `redisBackend` uses. */

@@ -2,9 +2,9 @@
  * Local edits shared by all lists: index checks, insertion and deletion.
  */
 
+import type { Dot } from '../../../clocks/dot'
+import { emptyReplicaMap, getOf } from '../../../clocks/replica-map'
 import { InvariantError, show } from '../../../core/base/error'
-import type { Dot } from '../../../core/clock/dot'
-import { emptyReplicaMap, getOf } from '../../../core/clock/replica-map'
 import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
 import { deleteAt, edit, finish, insertAt } from '../editor'
 import { isWaiting } from '../pending'

@@ -4,7 +4,7 @@
  * A row's label is its `id`. Without one, its labels are its strings, or else its numbers. Initial values do not count.
  */
 
-import { isPlainObject } from '../../../core/codec/value'
+import { isPlainObject } from '../../../codec/value'
 import type { AnyCrdt } from '../../contract'
 import { sourceOf } from '../../view-source'
 

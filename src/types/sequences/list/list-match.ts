@@ -4,8 +4,8 @@
  * The rules are in docs/drafts.md#rows-of-a-list. An item that continues no element is inserted.
  */
 
-import { textOf } from '../../../core/codec/plain'
-import { valuesEqual } from '../../../core/codec/value'
+import { textOf } from '../../../codec/plain'
+import { valuesEqual } from '../../../codec/value'
 import { countLeading } from '../../../core/collections/search'
 import { mayCarry } from '../../carried'
 import type { AnyCrdt, KeyOf } from '../../contract'

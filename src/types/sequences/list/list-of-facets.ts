@@ -2,7 +2,7 @@
  * What a list of replicated children can do besides: plain values in, undo, reasons.
  */
 
-import type { Dot } from '../../../core/clock/dot'
+import type { Dot } from '../../../clocks/dot'
 import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../../contract'
 import { isBuiltOn } from '../../facets-rows'
 import { attempt, copyState, hasRemovable } from '../../record-fields'

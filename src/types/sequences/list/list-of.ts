@@ -2,9 +2,9 @@
  * Lists whose elements are replicated types. Deleting an element deletes all of its content.
  */
 
-import { hasSeen } from '../../../core/clock/causal-context'
-import { compareDots, counterMax } from '../../../core/clock/dot'
-import type { Reader } from '../../../core/codec/format'
+import { hasSeen } from '../../../clocks/causal-context'
+import { compareDots, counterMax } from '../../../clocks/dot'
+import type { Reader } from '../../../codec/format'
 import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
 import { isStruct } from '../../shape'
 import type { ContentKind, ElementRules } from '../content'

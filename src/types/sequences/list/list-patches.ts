@@ -5,10 +5,10 @@
  * element, in its tree or beside it, and the states are joined pair by pair, like those under the keys of a map.
  */
 
-import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../core/clock/causal-context'
-import { compareDots, type Dot } from '../../../core/clock/dot'
-import type { ReplicaId } from '../../../core/clock/replica-id'
-import { countReplicas } from '../../../core/clock/replica-map'
+import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../clocks/causal-context'
+import { compareDots, type Dot } from '../../../clocks/dot'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { countReplicas } from '../../../clocks/replica-map'
 import { countLeading } from '../../../core/collections/search'
 import type { Gap, Seen } from '../../contract'
 import { type ElementRules, mayLose, type PatchCollector } from '../content'

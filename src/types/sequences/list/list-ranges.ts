@@ -2,7 +2,7 @@
  * The ranges in which a next array may differ from a list. A draft knows them; for any other array there is one, the whole.
  */
 
-import { valuesEqual } from '../../../core/codec/value'
+import { valuesEqual } from '../../../codec/value'
 import type { KeyOf } from '../../contract'
 import type { Replacement } from '../myers'
 import { editedRanges } from './list-pieces'

@@ -2,8 +2,8 @@
  * Lists of plain values. A value is only ever replaced as a whole.
  */
 
-import { checkValue } from '../../../core/codec/check-value'
-import { valuesEqual } from '../../../core/codec/value'
+import { checkValue } from '../../../codec/check-value'
+import { valuesEqual } from '../../../codec/value'
 import type { Crdt, KeyOf, Scope } from '../../contract'
 import { checkItem, refuse, storedValue } from '../../plain'
 import { valueContent } from '../content'

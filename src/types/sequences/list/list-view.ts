@@ -1,9 +1,10 @@
 /**
  * The value of a list: a readonly array that is made in O(1), see `lazy-array.ts`.
  */
+
+import { dotText } from '../../../clocks/dot'
 import { type Attached, attached } from '../../../core/base/attached'
 import { memoByIdentity } from '../../../core/base/memo'
-import { dotText } from '../../../core/clock/dot'
 import { lazyArray, tagKey } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
 import type { Span } from '../span'

@@ -2,7 +2,7 @@
  * Lists: elements in one order that all replicas agree on, each a plain value or replicated data.
  */
 
-import type { Json } from '../../../core/codec/value'
+import type { Json } from '../../../codec/value'
 import { conflictRule, type RowOptions } from '../../conflict-rule'
 import { type AnyCausalCrdt, type AnyCrdt, checkType } from '../../contract'
 import { type ListOf, listOfChildren } from './list-of'

@@ -4,7 +4,7 @@
  * All of them make deltas and leave the rest to the join.
  */
 
-import { compareDots, type Dot, dotText } from '../../../core/clock/dot'
+import { compareDots, type Dot, dotText } from '../../../clocks/dot'
 import { champGet, champOf, champSingle } from '../../../core/collections/champ'
 import { type Scope, scopeAt } from '../../contract'
 import { type DotFun, type DotSet, dotEntry, isLive, liveEntries, replacing } from '../../dot-fun'

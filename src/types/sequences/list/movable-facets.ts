@@ -2,7 +2,7 @@
  * Reconcile and reasons of movable lists.
  */
 
-import { valuesEqual } from '../../../core/codec/value'
+import { valuesEqual } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
 import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Scope } from '../../contract'
 import { contribution, isLive, removeLive } from '../../dot-fun'

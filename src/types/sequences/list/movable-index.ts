@@ -5,7 +5,7 @@
  * for h of them.
  */
 
-import { compareDots, type Dot } from '../../../core/clock/dot'
+import { compareDots, type Dot } from '../../../clocks/dot'
 import { type BTree, bTree, bTreeGet, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champEach } from '../../../core/collections/champ'

@@ -2,8 +2,8 @@
  * A list whose elements can be moved. A move keeps the element's identity, and so its concurrent edits.
  */
 
-import { checkValue } from '../../../core/codec/check-value'
-import type { Json } from '../../../core/codec/value'
+import { checkValue } from '../../../codec/check-value'
+import type { Json } from '../../../codec/value'
 import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,

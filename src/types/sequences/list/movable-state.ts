@@ -7,8 +7,8 @@
  * stands if and only if a position names it. Hence the elements alone tell which slots are hidden.
  * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
-import { addRange, type CausalContext, emptyContext } from '../../../core/clock/causal-context'
-import { type Dot, dotText } from '../../../core/clock/dot'
+import { addRange, type CausalContext, emptyContext } from '../../../clocks/causal-context'
+import { type Dot, dotText } from '../../../clocks/dot'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import type { ConflictRule } from '../../conflict-rule'
 import type { AnyCausalCrdt, Crdt } from '../../contract'

@@ -2,7 +2,7 @@
  * Undoes a change of a movable list. O(d log n) for d changed elements.
  */
 
-import type { Dot } from '../../../core/clock/dot'
+import type { Dot } from '../../../clocks/dot'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { type DotEntry, type DotFun, dotEntry, latestEntry, liveEntries } from '../../dot-fun'
 import { isBuiltOn, isRevocation, type RowUndo, revokeDeletion } from '../../facets-rows'

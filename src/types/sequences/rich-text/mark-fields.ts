@@ -5,8 +5,8 @@
  * note's base with all patches. If the winning whole value has no note, a program or an earlier release wrote it, and it counts alone.
  * See docs/internals/editors.md for the names of these operations.
  */
-import { dotText } from '../../../core/clock/dot'
-import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../core/codec/value'
+import { dotText } from '../../../clocks/dot'
+import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
 import { labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 
 /** A mark as nested records. Undefined is the empty record. */

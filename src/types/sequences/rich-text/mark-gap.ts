@@ -5,8 +5,8 @@
  * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the tombstones.
  */
 
-import type { Dot } from '../../../core/clock/dot'
-import type { Json } from '../../../core/codec/value'
+import type { Dot } from '../../../clocks/dot'
+import type { Json } from '../../../codec/value'
 import type { Scope } from '../../contract'
 import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'

@@ -1,7 +1,7 @@
 /**
  * Finds overlapping marks, such as comments, by their ids.
  */
-import { dotText } from '../../../core/clock/dot'
+import { dotText } from '../../../clocks/dot'
 import { type Champ, champGet, champUpdate } from '../../../core/collections/champ'
 import { compareRanks, endedBy, labelOf, type MarkEntry, type MarkState, opAt } from './mark-op'
 

@@ -2,8 +2,8 @@
  * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
  */
 
-import { compareDots, type Dot } from '../../../core/clock/dot'
-import { getOf } from '../../../core/clock/replica-map'
+import { compareDots, type Dot } from '../../../clocks/dot'
+import { getOf } from '../../../clocks/replica-map'
 import { emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { countLeading } from '../../../core/collections/search'

@@ -1,7 +1,7 @@
 /**
  * Reads the marks of a rich text by index, from its layout.
  */
-import type { Json } from '../../../core/codec/value'
+import type { Json } from '../../../codec/value'
 import { indexBeside } from '../cursor'
 import { pathIn, seekIndex } from '../span-tree'
 import { cutsPair } from '../text/pairs'

@@ -1,9 +1,9 @@
 /**
  * Writes marks so that concurrent changes of different fields both survive. `mark-fields.ts` reads them.
  */
-import { dotText } from '../../../core/clock/dot'
-import { checkValue } from '../../../core/codec/check-value'
-import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
+import { dotText } from '../../../clocks/dot'
+import { checkValue } from '../../../codec/check-value'
+import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
 import { hashKey } from '../../../core/collections/key'
 import { dotAtIndex } from '../span-tree'
 import { lineFeedFrom } from '../text/pairs'

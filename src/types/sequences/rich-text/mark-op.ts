@@ -5,10 +5,10 @@
  * that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must stay until all replicas
  * know that the operation is void. So removing a mark is an operation too.
  */
-import { compareDots, type Dot, dotText, isCounter } from '../../../core/clock/dot'
-import { isWellFormed, type ReplicaId } from '../../../core/clock/replica-id'
-import type { Reader, Writer } from '../../../core/codec/format'
-import type { Json } from '../../../core/codec/value'
+import { compareDots, type Dot, dotText, isCounter } from '../../../clocks/dot'
+import { isWellFormed, type ReplicaId } from '../../../clocks/replica-id'
+import type { Reader, Writer } from '../../../codec/format'
+import type { Json } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
 import { champFrom } from '../../../core/collections/champ-build'
 import type { Crdt } from '../../contract'

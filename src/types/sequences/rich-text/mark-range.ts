@@ -6,7 +6,7 @@
  * what does not grow it reaches out to its neighbours on both sides.
  */
 
-import type { Dot } from '../../../core/clock/dot'
+import type { Dot } from '../../../clocks/dot'
 import { pathTo } from '../cursor'
 import type { Run } from '../run'
 import { dotAtIndex, type Path, spanAt } from '../span-tree'

@@ -5,8 +5,8 @@
  * another version. An operation whose anchors are not both here, in order, covers nothing.
  */
 
-import { dotText } from '../../../core/clock/dot'
-import type { ReplicaId } from '../../../core/clock/replica-id'
+import { dotText } from '../../../clocks/dot'
+import type { ReplicaId } from '../../../clocks/replica-id'
 import { countLeading } from '../../../core/collections/search'
 import type { DotEntry } from '../../dot-fun'
 import type { Content } from '../span'

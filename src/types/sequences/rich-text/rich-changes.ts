@@ -2,7 +2,7 @@
  * The steps that take an editor from one version of a rich text to another.
  */
 
-import { type Json, valuesEqual } from '../../../core/codec/value'
+import { type Json, valuesEqual } from '../../../codec/value'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'

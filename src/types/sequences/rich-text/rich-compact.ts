@@ -6,8 +6,8 @@
  * no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
  */
 
-import type { CausalContext } from '../../../core/clock/causal-context'
-import { type Dot, dotText } from '../../../core/clock/dot'
+import type { CausalContext } from '../../../clocks/causal-context'
+import { type Dot, dotText } from '../../../clocks/dot'
 import { champDelete } from '../../../core/collections/champ'
 import { countLeading } from '../../../core/collections/search'
 import { compactSequence } from '../compact'

@@ -1,8 +1,8 @@
 /**
  * Marks the lines that a change deletes from a rich document, so that text which others type there keeps a line of its own.
  */
-import type { Dot } from '../../../core/clock/dot'
-import type { Json } from '../../../core/codec/value'
+import type { Dot } from '../../../clocks/dot'
+import type { Json } from '../../../codec/value'
 import type { Scope } from '../../contract'
 import { indexBeside } from '../cursor'
 import { dotAtIndex, dotAtPath, pathIn, seekGap } from '../span-tree'

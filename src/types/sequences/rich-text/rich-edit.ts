@@ -2,10 +2,10 @@
  * The mutators of a rich text: those of a text, with an eye on where marks end, and those of marks.
  */
 
+import type { Dot } from '../../../clocks/dot'
+import { checkValue } from '../../../codec/check-value'
+import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
 import { InvariantError, show } from '../../../core/base/error'
-import type { Dot } from '../../../core/clock/dot'
-import { checkValue } from '../../../core/codec/check-value'
-import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Scope } from '../../contract'
 import type { DotEntry } from '../../dot-fun'
 import { edit, finish, insertAtStart, insertBehind, isFound } from '../editor'

@@ -2,9 +2,9 @@
  * Plain next values and reasons of rich texts; undo stands in `rich-undo.ts`.
  */
 
+import { checkValue } from '../../../codec/check-value'
+import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
 import { show } from '../../../core/base/error'
-import { checkValue } from '../../../core/codec/check-value'
-import { isPlainObject, type Json, valuesEqual } from '../../../core/codec/value'
 import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
 import { contribution } from '../../dot-fun'
 import { readStruct, reconcilePart, refuse, storedValue } from '../../plain'

@@ -4,10 +4,11 @@
  * Operations are only added, so the past is those with dots that had been seen, until a compaction drops some. A document's
  * compaction therefore raises the floor of its text, below which `at` refuses. A `richText` has no such record, and no history.
  */
+
+import { hasSeen, prefixOf } from '../../../clocks/causal-context'
+import { dotText } from '../../../clocks/dot'
+import { getOf, setOf } from '../../../clocks/replica-map'
 import { InvariantError } from '../../../core/base/error'
-import { hasSeen, prefixOf } from '../../../core/clock/causal-context'
-import { dotText } from '../../../core/clock/dot'
-import { getOf, setOf } from '../../../core/clock/replica-map'
 import { champDelete } from '../../../core/collections/champ'
 import type { Crdt } from '../../contract'
 import { edit, finish } from '../editor'

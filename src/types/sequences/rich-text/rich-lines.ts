@@ -3,8 +3,8 @@
  *
  * docs/internals/editors.md explains the spacers, the ids of lines, and the marks of deleted lines.
  */
-import { type Dot, dotText } from '../../../core/clock/dot'
-import type { Json } from '../../../core/codec/value'
+import { type Dot, dotText } from '../../../clocks/dot'
+import type { Json } from '../../../codec/value'
 import type { Crdt, Facets } from '../../contract'
 import { indexBeside } from '../cursor'
 import { dotAtIndex } from '../span-tree'

@@ -2,8 +2,8 @@
  * Finds the line feeds that concurrent edits have removed or doubled. Editors show the repaired text, and store it with their next edit.
  */
 
-import { type Dot, dotText } from '../../../core/clock/dot'
-import type { Json } from '../../../core/codec/value'
+import { type Dot, dotText } from '../../../clocks/dot'
+import type { Json } from '../../../codec/value'
 import { dotAtIndex } from '../span-tree'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import { type Format, formatsIn, indexOfAnchor, marksAt, marksFrom } from './mark-lookup'

@@ -1,7 +1,7 @@
 /**
  * The spans of a rich text. They are kept in a tree, so that a version replaces only those that its changes touch.
  */
-import { type Json, valuesEqual } from '../../../core/codec/value'
+import { type Json, valuesEqual } from '../../../codec/value'
 import { type BTree, type BTreeNode, bTree, bTreeGet, type Measure, treeOf } from '../../../core/collections/b-tree'
 import { rootOf } from '../../../core/collections/b-tree-node'
 import { bTreeSearch, type Found } from '../../../core/collections/b-tree-search'

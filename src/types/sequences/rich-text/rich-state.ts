@@ -1,7 +1,7 @@
 /**
  * A rich text's state: a text beside the operations that mark it, and how edits reach either.
  */
-import { dotText } from '../../../core/clock/dot'
+import { dotText } from '../../../clocks/dot'
 import { champSingle } from '../../../core/collections/champ'
 import type { Crdt, Scope } from '../../contract'
 import { type DotEntry, dotEntry } from '../../dot-fun'

@@ -6,7 +6,7 @@
  * finds it, and comments keep their ids.
  */
 
-import { compareDots, dotText } from '../../../core/clock/dot'
+import { compareDots, dotText } from '../../../clocks/dot'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { countLeading } from '../../../core/collections/search'
 import type { Restored, Scope } from '../../contract'

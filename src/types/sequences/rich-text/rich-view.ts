@@ -1,7 +1,7 @@
 /**
  * The value of a rich text: its text, split where the formatting changes.
  */
-import type { Json } from '../../../core/codec/value'
+import type { Json } from '../../../codec/value'
 import { viewText } from '../text/text'
 import type { MarkRules } from './mark-op'
 import { type RichSpan, spansOf } from './rich-spans'

@@ -5,10 +5,10 @@
  * functions handle only the usual edits, with the same result. For anything else they return undefined, so all errors come from the
  * general code.
  */
-import { counterMax } from '../../../core/clock/dot'
-import { stampMax } from '../../../core/clock/hlc'
-import type { ReplicaId } from '../../../core/clock/replica-id'
-import { packMin, unzigzag, zigzag } from '../../../core/codec/byte-format'
+import { counterMax } from '../../../clocks/dot'
+import { stampMax } from '../../../clocks/hlc'
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { packMin, unzigzag, zigzag } from '../../../codec/byte-format'
 import { type Deletion, deletionOf, grow } from '../delete-log'
 import { left, right, runLengthMax } from '../run'
 import { makePiece, type Piece } from '../state'

@@ -3,9 +3,10 @@
  *
  * It is one small object, which is hashed, encoded and merged directly. Other code reads it as an ordinary state.
  */
+
+import type { ReplicaId } from '../../../clocks/replica-id'
+import type { Writer } from '../../../codec/format'
 import { withPrototype } from '../../../core/base/prototype'
-import type { ReplicaId } from '../../../core/clock/replica-id'
-import type { Writer } from '../../../core/codec/format'
 import { firstOf } from '../../../core/collections/sorted'
 import { textContent } from '../content'
 import { type Deletion, deletionsOf } from '../delete-log'

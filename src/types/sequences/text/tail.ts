@@ -4,10 +4,11 @@
  * Most edits continue the one before: they type the next character, or delete the next one in the same direction. Such an edit
  * only extends the tail, with no search and no copied path. Any other edit folds the tail into the tree, and starts a new one.
  */
+
+import type { ReplicaId } from '../../../clocks/replica-id'
+import { setOf } from '../../../clocks/replica-map'
 import { heapPart } from '../../../core/base/heap-size'
 import { withPrototype } from '../../../core/base/prototype'
-import type { ReplicaId } from '../../../core/clock/replica-id'
-import { setOf } from '../../../core/clock/replica-map'
 import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
 import { edit, finish, insertAtStart, putSpan, spanBehind } from '../editor'
 import { relinked } from '../relink'

@@ -3,7 +3,7 @@
  *
  * Both versions may be any: a later one, an earlier one, or one of another branch. What they share is skipped.
  */
-import { isWellFormed } from '../../../core/clock/replica-id'
+import { isWellFormed } from '../../../clocks/replica-id'
 import { replacements } from '../myers'
 import { adopter, walkPair } from '../walk'
 import { cutsPair } from './pairs'

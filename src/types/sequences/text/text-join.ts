@@ -4,8 +4,8 @@
  * Such a delta is applied as a local edit at the index of the element that it names. If that produces the same delta, the state
  * is the join. Concurrent edits at the same position produce another one, and go through the general join.
  */
-import { hasSeen } from '../../../core/clock/causal-context'
-import { getOf } from '../../../core/clock/replica-map'
+import { hasSeen } from '../../../clocks/causal-context'
+import { getOf } from '../../../clocks/replica-map'
 import { type Seen, touchesOnlyNamed } from '../../contract'
 import { type Deletion, lastDot } from '../delete-log'
 import { joinSequences } from '../join'

@@ -3,7 +3,7 @@
  *
  * Engines join and slice long strings without copying them. So the first read makes one string, and gives each node a slice of it.
  */
-import { isWellFormed } from '../../../core/clock/replica-id'
+import { isWellFormed } from '../../../clocks/replica-id'
 import { eachSpan, type Node } from '../span-tree'
 import type { SequenceState } from '../state'
 import { wellFormed } from './unicode'

@@ -2,10 +2,10 @@
  * Collaborative text: a sequence of UTF-16 units in Fugue order, every version of which is a value.
  */
 
+import type { Reader, Writer } from '../../../codec/format'
 import { InvariantError, show } from '../../../core/base/error'
 import { once } from '../../../core/base/memo'
 import { withPrototype } from '../../../core/base/prototype'
-import type { Reader, Writer } from '../../../core/codec/format'
 import type { Crdt, Scope } from '../../contract'
 import { refuse } from '../../plain'
 import { textContent } from '../content'

@@ -1,7 +1,7 @@
 /**
  * Well-formed text out of any: lone halves of surrogate pairs become the replacement character.
  */
-import { isWellFormed } from '../../../core/clock/replica-id'
+import { isWellFormed } from '../../../clocks/replica-id'
 
 /** The text itself when it is well-formed. */
 export function wellFormed(text: string): string {

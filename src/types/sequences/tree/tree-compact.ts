@@ -6,8 +6,8 @@
  * unless a move that is not settled names something that is with it in the trash, and so may bring it back.
  */
 
-import { type CausalContext, emptyContext } from '../../../core/clock/causal-context'
-import { dotText } from '../../../core/clock/dot'
+import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
+import { dotText } from '../../../clocks/dot'
 import { type Champ, champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import type { Horizon } from '../../contract'
 import { isLive } from '../../dot-fun'

@@ -2,8 +2,8 @@
  * The edit methods of a tree. Each reads the current shape of the tree and adds one move.
  */
 
+import { dotText } from '../../../clocks/dot'
 import { InvariantError, show } from '../../../core/base/error'
-import { dotText } from '../../../core/clock/dot'
 import { bTreeGet, bTreeSize } from '../../../core/collections/b-tree'
 import { champGet, champSingle, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { type ConflictRule, marking } from '../../conflict-rule'

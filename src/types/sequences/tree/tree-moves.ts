@@ -2,10 +2,10 @@
  * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a late move can
  * change which moves take effect.
  */
-import { compareDots, counterMax, type Dot, dotText } from '../../../core/clock/dot'
-import { isReplicaId, type ReplicaId } from '../../../core/clock/replica-id'
-import type { Reader, Writer } from '../../../core/codec/format'
-import { goneStamp } from '../../../core/codec/format'
+import { compareDots, counterMax, type Dot, dotText } from '../../../clocks/dot'
+import { isReplicaId, type ReplicaId } from '../../../clocks/replica-id'
+import type { Reader, Writer } from '../../../codec/format'
+import { goneStamp } from '../../../codec/format'
 import type { Scalar } from '../../../core/collections/key'
 import type { Crdt } from '../../contract'
 import {

@@ -10,7 +10,7 @@
  * Source: Weidner & Kleppmann, "The Art of the Fugue" (2023). We differ: elements are not kept once nothing stands on
  * them, since each position holds its ancestors, as in list-positions; and a chain goes on also behind what hangs on it.
  */
-import type { ReplicaId } from '../../../core/clock/replica-id'
+import type { ReplicaId } from '../../../clocks/replica-id'
 
 /** One chain on the way to a position, and the element of it at which the way leaves, or ends. */
 export interface Step {

@@ -2,7 +2,7 @@
  * A forest of plain objects as edits of a tree: nodes with an id go where they are wanted, those without one are created, and
  * those that are not wanted go into the trash.
  */
-import { isPlainObject } from '../../../core/codec/value'
+import { isPlainObject } from '../../../codec/value'
 import { champGet } from '../../../core/collections/champ'
 import type { FacetsOf, KeyOf, Scope } from '../../contract'
 import { readStruct, reconcilePart, refuse } from '../../plain'

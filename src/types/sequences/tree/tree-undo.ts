@@ -4,7 +4,7 @@
  * A deletion is taken out of the log. A move is undone by another move, since a compaction may have dropped the one before it.
  */
 
-import { compareDots, type Dot } from '../../../core/clock/dot'
+import { compareDots, type Dot } from '../../../clocks/dot'
 import { bTreeGet } from '../../../core/collections/b-tree'
 import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champGet } from '../../../core/collections/champ'

@@ -2,7 +2,7 @@
  * A movable tree with ordered children. Concurrent moves never lose or duplicate a node, or form a cycle.
  */
 
-import { dotText } from '../../../core/clock/dot'
+import { dotText } from '../../../clocks/dot'
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { champEntries, champGet } from '../../../core/collections/champ'
 import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'

@@ -1,0 +1,99 @@
+/**
+ * What each replica is known to have seen: one version vector per replica, in one membership epoch.
+ *
+ * A dot that every member is known to have seen is causally stable: nothing concurrent with it can still arrive from a
+ * member, so metadata that only concurrency needs can go. That is the column minimum of the matrix. One silent member
+ * blocks it, and only a new epoch without that member helps. Left out: how acknowledgements travel, and who decides on
+ * epochs.
+ *
+ * Source: Wuu & Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems" (PODC 1984), and Baquero,
+ * Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We differ in the epoch: rows
+ * of different epochs are never combined, since a member that lost its state returns in a new one.
+ */
+import { invariant, show } from '../core/base/error'
+import type { Dot } from './dot'
+import type { ReplicaId } from './replica-id'
+import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
+import { counterOf, joinVersions, type VersionVector } from './version-vector'
+
+/** The replicas that must have seen a dot before it is stable. A higher epoch replaces a lower one. */
+export interface Membership {
+  readonly epoch: number
+  readonly members: readonly ReplicaId[]
+}
+
+// A lattice: ordered first by epoch, then row by row.
+/** The version vectors that members have acknowledged in one epoch, one row per member. */
+export interface MatrixClock {
+  readonly epoch: number
+  readonly rows: ReplicaMap<VersionVector>
+}
+
+/**
+ * Creates an empty matrix clock, which tracks the changes that each member has seen.
+ *
+ * @throws InvariantError `argument` if the epoch is not a safe integer of at least 0.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { dot, isStable, matrixClock } from 'meldkit/clocks'
+ *
+ * isStable(matrixClock(1), { epoch: 1, members: [replicaId('alice')] }, dot('alice', 1)) // => false
+ * ```
+ *
+ * @see docs/compaction.md
+ */
+export function matrixClock(epoch: number): MatrixClock {
+  invariant(Number.isSafeInteger(epoch) && epoch >= 0, 'argument', () => {
+    return `Matrix clock: the epoch must be a safe integer of at least 0, got ${show(epoch)}.`
+  })
+  return { epoch, rows: emptyReplicaMap() }
+}
+
+/** Records that replica `id` acknowledged the version vector `seen` in `epoch`. O(w) for w columns. */
+export function matrixUpdate(matrix: MatrixClock, epoch: number, id: ReplicaId, seen: VersionVector): MatrixClock {
+  const current = epoch === matrix.epoch ? matrix : matrixClock(epoch)
+  if (epoch < matrix.epoch) return matrix
+  const row = getOf(current.rows, id)
+  const next = row === undefined ? seen : joinVersions(row, seen)
+  return next === row ? matrix : { epoch, rows: setOf(current.rows, id, next) }
+}
+
+/** Merges two matrix clocks. The newer epoch wins. Returns `a` itself if `b` adds nothing. */
+export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
+  if (a.epoch !== b.epoch) return a.epoch > b.epoch ? a : b
+  const rows = joinReplicaMaps(a.rows, b.rows, joinVersions)
+  return rows === a.rows ? a : rows === b.rows ? b : { epoch: a.epoch, rows }
+}
+
+/**
+ * Returns the version vector of the dots that every member has seen, including dots of former members. O(m w log w)
+ * for m members and w columns.
+ */
+export function stableVector(matrix: MatrixClock, membership: Membership): VersionVector {
+  const rows: VersionVector[] = []
+  for (const member of membership.members) {
+    const row = getOf(matrix.rows, member)
+    if (row !== undefined) rows.push(row)
+  }
+  const [first, ...others] = rows
+  const isComplete = matrix.epoch === membership.epoch && rows.length === membership.members.length
+  if (first === undefined || !isComplete) return emptyReplicaMap()
+  return mapReplicas(first, (counter, id) => {
+    const least = others.reduce((lowest, row) => Math.min(lowest, counterOf(row, id)), counter)
+    return least === 0 ? undefined : least
+  })
+}
+
+/**
+ * Returns true if every member has acknowledged the dot, that is, if `stableVector` covers it. O(m log w) for m
+ * members.
+ */
+export function isStable(matrix: MatrixClock, membership: Membership, dot: Dot): boolean {
+  if (matrix.epoch !== membership.epoch || membership.members.length === 0) return false
+  return membership.members.every(member => {
+    const row = getOf(matrix.rows, member)
+    return row !== undefined && counterOf(row, dot.id) >= dot.counter
+  })
+}

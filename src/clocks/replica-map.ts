@@ -1,0 +1,408 @@
+/**
+ * An immutable map from replica ids to values: two parallel arrays, sorted by id.
+ *
+ * It is the shape behind version vectors, causal contexts and per-writer counters. Writers are mostly few and read often: a lookup is
+ * a binary search, a join one linear pass, and versions with the same writers share one id array. Beyond 256 writers the entries
+ * are in a tree (`replica-tree.ts`), and the arrays are made when somebody reads them: use the functions here instead, which
+ * cost O(log w) for one entry and skip what two versions share.
+ */
+import { heapPart } from '../core/base/heap-size'
+import { memoByIdentity } from '../core/base/memo'
+import { findReplica, type ReplicaId } from './replica-id'
+import {
+  type Branch,
+  changeIn,
+  entriesOf,
+  everyDifference,
+  everyLeaf,
+  firstIn,
+  getIn,
+  type Leaf,
+  mapLeaves,
+  type Node,
+  replaceIn,
+  sizeOfNode,
+  treeOfEntries,
+} from './replica-tree'
+
+/** An immutable map keyed by replica id. `values[i]` belongs to `ids[i]`, and ids ascend by UTF-16 code units. */
+export interface ReplicaMap<Value> {
+  readonly ids: readonly ReplicaId[]
+  readonly values: readonly Value[]
+}
+
+/** The map of many writers. */
+interface Large<Value> extends ReplicaMap<Value> {
+  readonly [heapPart]: Branch<Value>
+}
+
+/** Up to how many entries a map is nothing but its two arrays. */
+const fewMax = 256
+
+const nothing: ReplicaMap<never> = { ids: [], values: [] }
+
+/**
+ * Returns the empty `ReplicaMap`, which is always the same object.
+ *
+ * @example
+ * ```ts
+ * import { emptyReplicaMap } from 'meldkit/clocks'
+ *
+ * emptyReplicaMap<number>().ids // => []
+ * ```
+ */
+export function emptyReplicaMap<Value>(): ReplicaMap<Value> {
+  return nothing
+}
+
+/** A class, since `heapSize` looks for the parts of those only. */
+class LargeRecord<Value> {
+  constructor(root: Branch<Value>) {
+    const map = this as unknown as { [heapPart]: Branch<Value> }
+    map[heapPart] = root
+    Object.defineProperty(map, 'ids', idsOfLarge)
+    Object.defineProperty(map, 'values', valuesOfLarge)
+  }
+}
+
+/** Properties of each map itself, so that copies and JSON have them. */
+const idsOfLarge = {
+  enumerable: true,
+  get(this: Large<unknown>) {
+    return arraysOf(this[heapPart]).ids
+  },
+}
+const valuesOfLarge = {
+  enumerable: true,
+  get(this: Large<unknown>) {
+    return arraysOf(this[heapPart]).values
+  },
+}
+
+const arraysOf = /* @__PURE__ */ memoByIdentity((node: Node<unknown>) => entriesOf([node]))
+
+/** Returns true for a map that keeps its entries in a tree. A copy of such a map is not one. */
+export function isLargeMap(input: unknown): input is ReplicaMap<unknown> {
+  return input instanceof LargeRecord && heapPart in input
+}
+
+/** The tree of a map; that of a small one is a leaf. */
+function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
+  return (map as Large<Value>)[heapPart] ?? (map as Leaf<Value>)
+}
+
+function mapOf<Value>(root: Node<Value>): ReplicaMap<Value> {
+  const size = sizeOfNode(root)
+  if (size <= fewMax) return entriesOf([root])
+  const tree = root.kids === undefined ? treeOfEntries(root) : root
+  return new LargeRecord(tree as Branch<Value>) as unknown as Large<Value>
+}
+
+/** The map of ids that ascend, and their values. O(w). */
+export function sortedReplicaMap<Value>(ids: readonly ReplicaId[], values: readonly Value[]): ReplicaMap<Value> {
+  return ids.length === 0 ? nothing : ids.length <= fewMax ? { ids, values } : mapOf({ ids, values })
+}
+
+/** Makes the map of one id. Engines create nested literals slowly until they have compiled the code, so hot paths call this. */
+export function mapOfOne<Value>(ids: readonly ReplicaId[], value: Value): ReplicaMap<Value> {
+  const values = [value]
+  return { ids, values }
+}
+
+/** A copy, to which properties can be added. O(1). */
+export function copyReplicaMap<Value>(map: ReplicaMap<Value>): ReplicaMap<Value> {
+  const root = (map as Large<Value>)[heapPart]
+  return root === undefined ? { ids: map.ids, values: map.values } : mapOf(root)
+}
+
+/** How many entries a map has. O(1). */
+export function countReplicas(map: ReplicaMap<unknown>): number {
+  const root = (map as Large<unknown>)[heapPart]
+  return root === undefined ? map.ids.length : root.size
+}
+
+/** Calls `visit` with each entry, ascending. */
+export function eachReplica<Value>(map: ReplicaMap<Value>, visit: (value: Value, id: ReplicaId) => void): void {
+  everyReplica(map, (value, id) => {
+    visit(value, id)
+    return true
+  })
+}
+
+/** Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. A large map omits the groups that `skips` names. */
+export function everyReplica<Value>(
+  map: ReplicaMap<Value>,
+  test: (value: Value, id: ReplicaId) => boolean,
+  skips?: (group: ReplicaMap<Value>) => boolean,
+): boolean {
+  const root = (map as Large<Value>)[heapPart]
+  if (root !== undefined) return everyLeaf(root, leaf => skips?.(leaf) || everyReplica(leaf, test))
+  const { ids, values } = map
+  for (let i = 0; i < ids.length; i++) if (!test(values[i] as Value, ids[i] as ReplicaId)) return false
+  return true
+}
+
+/**
+ * Calls `test` with each entry of `a` and what `b` has of that id, ascending, until it returns false. Entries that are the same in both
+ * may be left out. Returns whether it never did. O(d log w) for versions with d differences, and for d entries of `a`, else O(w).
+ */
+export function everyDifferentReplica<A, B>(
+  a: ReplicaMap<A>,
+  b: ReplicaMap<B>,
+  test: (value: A, other: B | undefined, id: ReplicaId) => boolean,
+): boolean {
+  if ((a as Large<A>)[heapPart] === undefined) {
+    const { ids, values } = a
+    const few = (b as Large<B>)[heapPart] === undefined ? b : undefined
+    for (let i = 0; i < ids.length; i++) {
+      const id = ids[i] as ReplicaId
+      const value = values[i] as A
+      // Mostly both have the same writers.
+      const other = few?.ids[i] === id ? few.values[i] : getOf(b, id)
+      if (value !== (other as unknown) && !test(value, other, id)) return false
+    }
+    return true
+  }
+  if (countReplicas(a) * muchSmaller < countReplicas(b))
+    return everyReplica(a, (value, id) => test(value, getOf(b, id), id))
+  return everyDifference(rootOf(a), rootOf(b), (id, value, other) => value === undefined || test(value, other, id))
+}
+
+/**
+ * The same entries of `a`, each replaced; those that become undefined are left out. Of entries that are the same in both `change` must
+ * leave nothing.
+ */
+export function mapDifferentReplicas<A, B, Next>(
+  a: ReplicaMap<A>,
+  b: ReplicaMap<B>,
+  change: (value: A, other: B | undefined, id: ReplicaId) => Next | undefined,
+): ReplicaMap<Next> {
+  const ids: ReplicaId[] = []
+  const values: Next[] = []
+  everyDifferentReplica(a, b, (value, other, id) => {
+    const next = change(value, other, id)
+    if (next === undefined) return true
+    ids.push(id)
+    values.push(next)
+    return true
+  })
+  return sortedReplicaMap(ids, values)
+}
+
+/** Returns the value for a replica id, or `undefined`. O(log w). */
+export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
+  const root = (map as Large<Value>)[heapPart]
+  if (root !== undefined) return getIn(root, id)
+  const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
+  return at < 0 ? undefined : map.values[at]
+}
+
+/** The first id that is not below `id`, or undefined. O(log w). */
+export function firstReplica(map: ReplicaMap<unknown>, id: ReplicaId): ReplicaId | undefined {
+  return firstIn(rootOf(map), id)
+}
+
+/**
+ * Returns a map with `id` set to `value`, or the same map if nothing changes. O(log w). A small map copies its arrays.
+ */
+export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
+  const root = (map as Large<Value>)[heapPart]
+  if (root !== undefined) {
+    const before = getIn(root, id)
+    if (before === value) return map
+    return before === undefined ? withChanges(map, [id], [value]) : mapOf(replaceIn(root, id, value))
+  }
+  const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
+  if (at >= 0 && map.values[at] === value) return map
+  if (at >= 0 && map.ids.length === 1) return mapOfOne(map.ids, value)
+  const values = map.values.slice()
+  if (at >= 0) {
+    values[at] = value
+    return { ids: map.ids, values }
+  }
+  const ids = map.ids.slice()
+  ids.splice(~at, 0, id)
+  values.splice(~at, 0, value)
+  // `splice` has left room for 16 more, and there are thousands of small maps.
+  return sortedReplicaMap(ids.slice(), values.slice())
+}
+
+/** Creates a `ReplicaMap` from entries in any order. If an id repeats, its last entry wins. */
+export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value]>): ReplicaMap<Value> {
+  const byId = new Map(entries)
+  const ids = [...byId.keys()].sort()
+  return sortedReplicaMap(
+    ids,
+    ids.map(id => byId.get(id) as Value),
+  )
+}
+
+/**
+ * Merges two maps entry by entry. Returns `a` itself if `b` adds nothing, and `b` itself if `a` adds nothing.
+ * O(d log w) if one map has d entries or the two are versions with d differences, otherwise O(w).
+ */
+export function joinReplicaMaps<Value>(
+  a: ReplicaMap<Value>,
+  b: ReplicaMap<Value>,
+  join: (a: Value, b: Value, id: ReplicaId) => Value,
+): ReplicaMap<Value> {
+  if (a === b) return a
+  const count = countReplicas(b)
+  if (count === 0) return a
+  // Most often `b` is a delta of one writer.
+  return count === 1 ? joinOne(a, b, b.ids[0] as ReplicaId, join) : joinMany(a, b, join)
+}
+
+/** How many times smaller one of two maps is if its entries are looked up in the other. */
+export const muchSmaller = 8
+
+function joinMany<Value>(
+  a: ReplicaMap<Value>,
+  b: ReplicaMap<Value>,
+  join: (a: Value, b: Value, id: ReplicaId) => Value,
+): ReplicaMap<Value> {
+  const sizeA = countReplicas(a)
+  const sizeB = countReplicas(b)
+  const buildsOnB = sizeA * muchSmaller < sizeB
+  /** What the map that is built on lacks. */
+  const ids: ReplicaId[] = []
+  const values: Value[] = []
+  let isB = sizeB >= sizeA
+  const add = (id: ReplicaId, ours: Value | undefined, theirs: Value | undefined): true => {
+    const joined = (ours === undefined ? theirs : theirs === undefined ? ours : join(ours, theirs, id)) as Value
+    if (joined !== theirs) isB = false
+    if (joined === (buildsOnB ? theirs : ours)) return true
+    ids.push(id)
+    values.push(joined)
+    return true
+  }
+  if (buildsOnB) everyReplica(a, (ours, id) => add(id, ours, getOf(b, id)))
+  else if (sizeB * muchSmaller < sizeA) everyReplica(b, (theirs, id) => add(id, getOf(a, id), theirs))
+  else everyDifference(rootOf(a), rootOf(b), add)
+  if (ids.length === 0) return buildsOnB ? b : a
+  return isB ? b : withChanges(buildsOnB ? b : a, ids, values)
+}
+
+function joinOne<Value>(
+  a: ReplicaMap<Value>,
+  b: ReplicaMap<Value>,
+  id: ReplicaId,
+  join: (a: Value, b: Value, id: ReplicaId) => Value,
+): ReplicaMap<Value> {
+  const count = countReplicas(a)
+  if (count === 0) return b
+  const ours = getOf(a, id)
+  const theirs = b.values[0] as Value
+  const joined = ours === undefined ? theirs : join(ours, theirs, id)
+  return count === 1 && ours !== undefined && joined === theirs && joined !== ours ? b : setOf(a, id, joined)
+}
+
+/**
+ * The map with the values of the ids of another one replaced; those that become undefined are left out. The same reference when none
+ * changed. O(d log w) for d entries of the other.
+ */
+export function changeReplicas<Value, Other>(
+  map: ReplicaMap<Value>,
+  others: ReplicaMap<Other>,
+  change: (value: Value, other: Other, id: ReplicaId) => Value | undefined,
+): ReplicaMap<Value> {
+  const ids: ReplicaId[] = []
+  const values: (Value | undefined)[] = []
+  eachReplica(others, (other, id) => {
+    const value = getOf(map, id)
+    const next = value === undefined ? undefined : change(value, other, id)
+    if (next === value) return
+    ids.push(id)
+    values.push(next)
+  })
+  return ids.length === 0 ? map : withChanges(map, ids, values)
+}
+
+function withChanges<Value>(
+  map: ReplicaMap<Value>,
+  ids: readonly ReplicaId[],
+  values: readonly (Value | undefined)[],
+): ReplicaMap<Value> {
+  const root = changeIn(rootOf(map), { ids, values })
+  return root === null ? nothing : mapOf(root)
+}
+
+/** Maps each value, and omits entries that become `undefined`. Returns the same map if nothing changes. O(w). */
+export function mapReplicas<Value, Next>(
+  map: ReplicaMap<Value>,
+  change: (value: Value, id: ReplicaId) => Next | undefined,
+): ReplicaMap<Next> {
+  return withLeaves(map, leaf => mapLeaf(leaf, change))
+}
+
+/**
+ * The same as a function, of a `change` that is pure: what two versions share is mapped once. O(log w) for a version after one with
+ * a difference.
+ */
+export function mapReplicasOnce<Value, Next>(
+  change: (value: Value, id: ReplicaId) => Next | undefined,
+): (map: ReplicaMap<Value>) => ReplicaMap<Next> {
+  const known = new WeakMap<Node<Value>, Node<Next> | null>()
+  return map => withLeaves(map, leaf => mapLeaf(leaf, change), known)
+}
+
+/**
+ * A function that computes something from all values of a map, by a pure function of some of them and one of what came of several
+ * parts. What two versions share is looked at once.
+ */
+export function foldReplicasOnce<Value, Sum>(
+  of: (values: readonly Value[]) => Sum,
+  plus: (parts: readonly Sum[]) => Sum,
+): (map: ReplicaMap<Value>) => Sum {
+  const known = new WeakMap<Node<Value>, Sum>()
+  const fold = (node: Node<Value>): Sum => {
+    const before = known.get(node)
+    if (before !== undefined) return before
+    const sum = node.kids === undefined ? of(node.values) : plus(node.kids.map(fold))
+    known.set(node, sum)
+    return sum
+  }
+  return map => {
+    const root = (map as Large<Value>)[heapPart]
+    return root === undefined ? of(map.values) : fold(root)
+  }
+}
+
+function withLeaves<Value, Next>(
+  map: ReplicaMap<Value>,
+  change: (leaf: Leaf<Value>) => Leaf<Next> | null,
+  known?: WeakMap<Node<Value>, Node<Next> | null>,
+): ReplicaMap<Next> {
+  const root = (map as Large<Value>)[heapPart]
+  if (root === undefined) {
+    const few = change(map as Leaf<Value>)
+    return few === null ? nothing : few.ids.length > fewMax && few !== (map as unknown) ? mapOf(few) : few
+  }
+  const next = mapLeaves(root, change, known)
+  return next === (root as unknown) ? (map as unknown as ReplicaMap<Next>) : next === null ? nothing : mapOf(next)
+}
+
+function mapLeaf<Value, Next>(
+  leaf: Leaf<Value>,
+  change: (value: Value, id: ReplicaId) => Next | undefined,
+): Leaf<Next> | null {
+  const { length } = leaf.ids
+  /** Made when one is left out. */
+  let ids: ReplicaId[] | undefined
+  let values: Next[] | undefined
+  for (let i = 0; i < length; i++) {
+    const id = leaf.ids[i] as ReplicaId
+    const next = change(leaf.values[i] as Value, id)
+    if (values === undefined) {
+      if (next === (leaf.values[i] as unknown)) continue
+      values = leaf.values.slice(0, i) as unknown[] as Next[]
+    }
+    if (next === undefined) ids ??= leaf.ids.slice(0, i)
+    else {
+      ids?.push(id)
+      values.push(next)
+    }
+  }
+  if (values === undefined) return leaf as unknown as Leaf<Next>
+  return values.length === 0 ? null : { ids: ids ?? leaf.ids, values }
+}

@@ -1,0 +1,424 @@
+/**
+ * Reads canonical bytes, trusting nothing: every length is checked against what is left before anything is allocated,
+ * only the shortest forms are accepted, and every fault is one `DecodeError` with its offset.
+ *
+ * The format is described in `byte-writer.ts`. Memory stays below 128 times the input, no list being longer than the bytes
+ * that are left, and a key unfolding to at most 127 shared units; packed parts may unfold to more, all together to `sizeMax`.
+ */
+
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  hasRange,
+  inRuns,
+  type Runs,
+} from '../clocks/causal-context'
+import { compareDots, counterMax, dotText } from '../clocks/dot'
+import { stampMax } from '../clocks/hlc'
+import { isReplicaId, type ReplicaId, replicaIdForm } from '../clocks/replica-id'
+import { countReplicas, eachReplica, getOf } from '../clocks/replica-map'
+import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
+import { copyBytes } from './byte-values'
+import { frozenDate } from './date-values'
+import { type DecodeCode, DecodeError } from './decode-error'
+import { type Ahead, goneStamp, type MemoryLimits, type Packer, type Reader, sizeMaxDefault } from './format'
+import { numberSize, type PartSource, readNumbers, readText } from './packed-reader'
+import { valueDepthMax } from './value'
+import { type ValueReader, valueReader } from './value-reader'
+
+/** A reader of bytes. */
+export interface ByteReader extends Reader, Ahead {
+  offset(): number
+  takeBytes<Mark = true>(from: number, forDates?: Mark): boolean | Mark
+  /** Text of so many bytes. */
+  utf8(size: number): string
+  /** Returns the replica ids read so far, in order of first use. */
+  ids(): readonly ReplicaId[]
+  /** Lets the next dot be read as the difference from this one. */
+  at(id: ReplicaId, counter: number): void
+  /** Says which dots the state to be read has seen, and whether it may name removals of these. */
+  expect(seen: CausalContext, names: boolean): void
+}
+
+const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** From how many writers on what was seen is looked up by a hash, if so many bytes follow for each: to make it takes a look at all of them. */
+const manyWriters = 256
+const bytesPerWriter = 4
+
+function hashed(context: CausalContext): ReadonlyMap<ReplicaId, Runs> {
+  const all = new Map<ReplicaId, Runs>()
+  eachReplica(context, (runs, id) => all.set(id, runs))
+  return all
+}
+
+type Fail = (code: DecodeCode, expected: string, got: unknown) => never
+
+/** Makes a reader of `bytes` from offset `start` to offset `end`, in which some ids are known. */
+export function byteReader(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  limits: MemoryLimits = {},
+  known: readonly ReplicaId[] = [],
+): ByteReader {
+  const reader = emptyReader()
+  reader.begin(bytes, start, end, limits, known)
+  return reader
+}
+
+const nothing = /* @__PURE__ */ new Uint8Array(0)
+const noLimits: MemoryLimits = {}
+const noIds: readonly ReplicaId[] = []
+
+/** A reader that can be used again. */
+export interface ReusableReader extends ByteReader {
+  /** Goes on with other bytes. Without arguments it lets go of all. */
+  begin(bytes?: Uint8Array, start?: number, end?: number, limits?: MemoryLimits, known?: readonly ReplicaId[]): void
+}
+
+/** A reader of nothing, until it begins. `failAs` reports the faults of an unpacked part, which has no offset in the message. */
+function emptyReader(failAs?: Fail): ReusableReader & PartSource {
+  let bytes: Uint8Array = nothing
+  let end = 0
+  let limits = noLimits
+  let known = noIds
+  let ids = noIds
+  let knownIds: Set<string> | undefined
+  const dotRead = { id: '' as ReplicaId, counter: 0, gone: false }
+  let at = 0
+  let bytesAt = -1
+  let hasDate = false
+  let lastDrift = 0
+  let lastStamp = 0
+  let seen = emptyContext()
+  /** The same of many writers, each of whom is asked for. */
+  let seenOfMany: ReadonlyMap<ReplicaId, Runs> | undefined
+  let names = false
+  let ahead: CollectedDots
+  /** How many bytes the packed parts may still unfold to. */
+  let room = 0
+  // Made when it is needed: most messages hold no values.
+  let values: ValueReader | undefined
+
+  function seenOf(id: ReplicaId): Runs {
+    return (seenOfMany === undefined ? getOf(seen, id) : seenOfMany.get(id)) ?? []
+  }
+
+  function valuesOf(): ValueReader {
+    values ??= valueReader(
+      { byte, uint, float, text, bytes: copied, date, items, fail },
+      limits.depthMax ?? valueDepthMax,
+    )
+    return values
+  }
+
+  function fail(code: DecodeCode, expected: string, got: unknown): never {
+    if (failAs !== undefined) failAs(code, expected, got)
+    throw new DecodeError(code, at, expected, got)
+  }
+
+  function byte(): number {
+    if (at >= end) fail('truncated', 'one more byte', 'the end')
+    return bytes[at++] as number
+  }
+
+  function uint(): number {
+    let n = 0
+    let scale = 1
+    for (let i = 0; ; i++) {
+      const next = byte()
+      n += (next & 0x7f) * scale
+      if (next < 0x80) {
+        if (next === 0 && i > 0) fail('non-canonical', 'a varint in its shortest form', 'a zero byte at its end')
+        if (n > Number.MAX_SAFE_INTEGER) fail('malformed', 'an integer of at most 2^53 - 1', n)
+        return n
+      }
+      if (i === 7) fail('malformed', 'a varint of at most 8 bytes', 'a longer one')
+      scale *= 128
+    }
+  }
+
+  function text(size: number): string {
+    if (size > end - at) fail('truncated', `text of ${size} bytes`, `${end - at} bytes`)
+    // Short ASCII, which is most of it, is quicker by hand than through the decoder.
+    let ascii = ''
+    if (size <= 24) {
+      let i = 0
+      while (i < size && (bytes[at + i] as number) < 0x80) ascii += String.fromCharCode(bytes[at + i++] as number)
+      if (i === size) {
+        at += size
+        return ascii
+      }
+    }
+    try {
+      const decoded = utf8.decode(bytes.subarray(at, at + size))
+      at += size
+      return decoded
+    } catch {
+      return fail('malformed', 'well-formed UTF-8', `${size} invalid bytes`)
+    }
+  }
+
+  function copied(size: number): Uint8Array {
+    if (size > end - at) fail('truncated', `${size} bytes`, `${end - at} bytes`)
+    limits.memory?.take(256 + size)
+    if (bytesAt < 0) bytesAt = at
+    at += size
+    return copyBytes(bytes.subarray(at - size, at))
+  }
+
+  function date(time: number): Date {
+    // It takes about as much memory as empty bytes, and needs a mark too.
+    copied(0)
+    hasDate = true
+    const read = frozenDate(time)
+    return +read === time ? read : fail('malformed', 'the time of a valid date', time)
+  }
+
+  function id(): ReplicaId {
+    const reference = uint()
+    if (reference > ids.length) fail('malformed', `a reference to one of ${ids.length} replica ids`, reference)
+    if (reference > 0) return ids[reference - 1] as ReplicaId
+    const name = text(uint())
+    if (!isReplicaId(name)) fail('malformed', replicaIdForm, name)
+    // A message of a stream rarely names more than one new id, and a set of the known ones would cost more than the message.
+    if (ids !== known) knownIds ??= new Set(ids)
+    if (knownIds?.has(name) ?? ids.includes(name)) fail('non-canonical', 'a replica id that was not named before', name)
+    knownIds?.add(name)
+    if (ids === known) ids = [...known]
+    ;(ids as ReplicaId[]).push(name)
+    return name
+  }
+
+  function unpacked(packer: Packer, bytesEach: number, lengthMax = room): PartSource {
+    const size = uint()
+    if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
+    const most = Math.min(lengthMax, Math.floor(room / bytesEach))
+    const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
+    if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
+    at += size
+    room -= bytesEach * part.length
+    const inner = emptyReader(fail)
+    inner.begin(part, 0, part.length)
+    return inner
+  }
+
+  function items<Item>(read: (index: number) => Item): Item[] {
+    const length = uint()
+    // Every item takes a byte at least, so nothing longer can be meant.
+    if (length > end - at) fail('truncated', `${length} more items`, `${end - at} bytes`)
+    limits.memory?.take(16 * length)
+    // A list that grows has room for many.
+    if (length === 1) return [read(0)]
+    const list: Item[] = []
+    for (let i = 0; i < length; i++) list.push(read(i))
+    return list
+  }
+
+  function float(): number {
+    if (end - at < 8) fail('truncated', '8 bytes of a float', `${end - at} bytes`)
+    const n = new DataView(bytes.buffer, bytes.byteOffset + at, 8).getFloat64(0)
+    if (!Number.isFinite(n) || Number.isSafeInteger(n))
+      fail('non-canonical', 'a finite number that is not a safe integer', n)
+    at += 8
+    return n
+  }
+
+  function stamp(): number {
+    return checkedStamp(dotRead.counter + lastDrift + unzigzag(uint()))
+  }
+
+  function checkedStamp(of: number): number {
+    if (!Number.isSafeInteger(of) || of < 0) fail('malformed', 'a clock stamp of at least 0', of)
+    const latest = limits.stampMax ?? stampMax
+    if (of > latest) fail('limit', `a clock stamp of at most ${latest}`, of)
+    lastDrift = of - dotRead.counter
+    lastStamp = of
+    return of
+  }
+
+  /** Takes in the next dot: how far its counter is from the one before, whether its writer's id follows, whether it is gone. */
+  function dotAt(jump: number, moved: boolean, gone: boolean): void {
+    const before = dotRead.id
+    const counter = dotRead.counter + unzigzag(jump)
+    const of = moved ? id() : before
+    if (of === '') fail('malformed', 'a first dot that names its replica', jump)
+    if (moved && of === before) fail('non-canonical', 'a dot that does not repeat its replica', of)
+    if (counter < 1 || counter > counterMax) fail('malformed', 'a dot counter from 1 to 2^50 - 1', counter)
+    dotRead.id = of
+    dotRead.counter = counter
+    dotRead.gone = gone
+    if (inRuns(seenOf(of), counter) ? gone && !names : !gone)
+      fail('malformed', gone ? 'a removed dot that was not seen' : 'a dot that was seen', dotText(dotRead))
+    if (gone) ahead = collectDot(ahead, of, counter)
+  }
+
+  /** The stamp of the dot read last, told in one of three ways, of which only the first that fits is accepted. */
+  function toldStamp(told: number): number {
+    const sameDrift = dotRead.counter + lastDrift
+    if (told === 0) return checkedStamp(sameDrift)
+    const sameStamp = lastStamp
+    const of = told === 1 ? checkedStamp(sameStamp) : stamp()
+    if (of === sameDrift || (told === 2 && of === sameStamp)) fail('non-canonical', 'a stamp in its shortest form', of)
+    return of
+  }
+
+  function dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[] {
+    // Made with its first entry: most stores hold one, and an array that grows from nothing has room for many.
+    let entries: Entry[] | undefined
+    for (let more = true; more; ) {
+      const head = byte()
+      if (head === noDots && entries === undefined) return []
+      const { id: lastId, counter: lastCounter } = dotRead
+      const told = (head >> 3) & 3
+      const gone = (head & 1) === 1
+      let jump = (head >> 5) & 3
+      if (head > 0x7f) {
+        const rest = uint()
+        if (rest === 0) fail('non-canonical', 'a difference of dots in its shortest form', rest)
+        jump += 4 * rest
+      }
+      more = (head & 4) === 4
+      limits.memory?.take(64)
+      dotAt(jump, (head & 2) === 2, gone)
+      if (entries !== undefined && compareDots({ id: lastId, counter: lastCounter }, dotRead) >= 0)
+        fail('malformed', 'dots in ascending order', dotText(dotRead))
+      if (told > 2 || (told > 0 && (gone || !stamped))) fail('malformed', 'the head of a dot', head)
+      const { id: of, counter } = dotRead
+      const entry = read(of, counter, gone ? goneStamp : stamped ? toldStamp(told) : 0)
+      if (entries === undefined) entries = [entry]
+      else entries.push(entry)
+    }
+    return entries as Entry[]
+  }
+
+  const reader: ReusableReader &
+    PartSource & {
+      stampMax: number
+      memory: MemoryLimits['memory']
+      schemas: MemoryLimits['schemas']
+    } = {
+    begin(next = nothing, start = 0, stop = 0, within = noLimits, of = noIds) {
+      bytes = next
+      at = start
+      end = stop
+      // It knows how deep it may go.
+      if (within.depthMax !== limits.depthMax) values = undefined
+      limits = within
+      ids = known = of
+      dotRead.id = '' as ReplicaId
+      dotRead.counter = 0
+      bytesAt = -1
+      hasDate = false
+      lastDrift = 0
+      lastStamp = 0
+      seen = emptyContext()
+      seenOfMany = undefined
+      names = false
+      knownIds = ahead = undefined
+      room = limits.sizeMax ?? sizeMaxDefault
+      reader.stampMax = limits.stampMax ?? stampMax
+      reader.memory = limits.memory
+      reader.schemas = limits.schemas
+      reader.readRecord = undefined
+    },
+    uint,
+    after: last => last + uint(),
+    id,
+    value: () => valuesOf().value(),
+    optional() {
+      if (at >= end || bytes[at] !== noValue) return valuesOf().value()
+      at++
+      return undefined
+    },
+    key: previous => valuesOf().key(previous),
+    offset: () => at,
+    extension() {
+      if (at >= end || bytes[at] !== extended) return false
+      if (bytesAt < 0) bytesAt = at
+      at++
+      return true
+    },
+    takeBytes(from, forDates) {
+      if (bytesAt < from) return false
+      bytesAt = -1
+      return (hasDate && forDates) || true
+    },
+    ids: () => ids,
+    at(of, counter) {
+      dotRead.id = of
+      dotRead.counter = counter
+    },
+    expect(context, isNaming) {
+      seen = context
+      const writers = countReplicas(context)
+      seenOfMany = writers < manyWriters || end - at < writers * bytesPerWriter ? undefined : hashed(context)
+      names = isNaming
+    },
+    stampMax,
+    memory: undefined,
+    schemas: undefined,
+    readRecord: undefined,
+    ahead: () => contextOfDots(ahead),
+    hasSeen: (of, counter) => inRuns(seenOf(of), counter),
+    refuse: (expected, got, code = 'malformed') => fail(code, expected, got),
+    list: items,
+    numbers: packer => readNumbers(reader, packer),
+    text: packer => readText(reader, packer),
+    unfold(elements) {
+      if (numberSize * elements > room) fail('limit', `at most ${room} more unpacked bytes`, numberSize * elements)
+      room -= numberSize * elements
+    },
+    unpacked,
+    left: () => end - at,
+    utf8: text,
+    gone(of, from, to) {
+      ahead = collectDot(ahead, of, from, to)
+    },
+    hasSeenAll: (of, from, to) => hasRange(seenOf(of), from, to),
+    tuple: read => read(),
+    dots,
+    stamp,
+    dot() {
+      const head = uint()
+      dotAt(Math.floor(head / 4), head % 4 >= 2, head % 2 === 1)
+      return dotRead
+    },
+  }
+  return reader
+}
+
+// One reader for many messages: to make a reader takes longer than to read a small message.
+
+/** Calls `use` with a reader of bytes, which is valid until it returns. */
+export type ReaderLender = <Made>(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  limits: MemoryLimits,
+  known: readonly ReplicaId[],
+  use: (reader: ByteReader) => Made,
+) => Made
+
+/** Lends the same reader again and again. */
+export function readerLender(): ReaderLender {
+  const lent = emptyReader()
+  let isFree = true
+  return (bytes, start, end, limits, known, use) => {
+    // What is read may hold a message of its own.
+    if (!isFree) return use(byteReader(bytes, start, end, limits, known))
+    isFree = false
+    try {
+      lent.begin(bytes, start, end, limits, known)
+      return use(lent)
+    } finally {
+      // Its bytes must not stay in memory.
+      lent.begin()
+      isFree = true
+    }
+  }
+}

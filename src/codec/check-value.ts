@@ -1,0 +1,123 @@
+/**
+ * Checks and copies a plain value once, where it enters a replica.
+ *
+ * Records come out with sorted keys and frozen, so that equal values are written as equal bytes and nobody who kept the
+ * original can change a replica's state behind its back. See `byte-values.ts` and `date-values.ts` for those two.
+ * `undefined`, `bigint` and other class instances are rejected, since JSON cannot tell them apart. A rejected value
+ * is searched a second time for the error message, so that checking a valid one keeps no path.
+ */
+
+import { isWellFormed } from '../clocks/replica-id'
+import { InvariantError, kindOf, pathText, show } from '../core/base/error'
+import { copyBytes, isBytes } from './byte-values'
+import { frozenDate, isDate } from './date-values'
+import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
+
+/**
+ * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain `Uint8Array`.
+ *
+ * @throws InvariantError `value` for anything but JSON, bytes and valid dates, and for non-finite numbers, ill-formed strings, cycles, more than
+ * 64 levels, or more than 2^20 arrays and objects. The message includes the path.
+ *
+ * @example
+ * ```ts
+ * import { checkValue } from 'meldkit/types'
+ *
+ * Object.keys(checkValue({ b: 1, a: 2 })) // => ['a', 'b']
+ * checkValue({ at: undefined }) // => throws value
+ * ```
+ */
+export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
+  return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
+}
+
+/** The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have. */
+interface Whole {
+  readonly value: unknown
+  readonly depthMax: number
+  left: number
+}
+
+function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
+  if (typeof value === 'number' && Number.isFinite(value)) return value === 0 ? 0 : value
+  if (value === null || typeof value === 'boolean' || (typeof value === 'string' && isWellFormed(value))) return value
+  const isArray = Array.isArray(value)
+  if (!isArray && !isPlainObject(value))
+    return isBytes(value) ? copyBytes(value) : isValidDate(value) ? frozenDate(+value) : refuseValue(whole)
+  if (depthLeft === 0 || --whole.left < 0) refuseValue(whole)
+  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)))
+  const record = value as Record<string, unknown>
+  const keys = Object.keys(record).sort()
+  return recordOf(
+    keys,
+    keys.map(key => copy(isWellFormed(key) ? record[key] : refuseValue(whole), depthLeft - 1, whole)),
+  )
+}
+
+const isValidDate = (value: unknown): value is Date => isDate(value) && Number.isFinite(+value)
+
+/** What to use in place of what JSON cannot hold, by kind; `a Map` and the like are instances of classes. */
+const instead: Readonly<Record<string, string>> = {
+  undefined: 'Leave the field out or use null',
+  'a hole of a sparse array': 'Use null',
+  'a bigint': 'Use a number or String(value)',
+  'a symbol': 'Use a string',
+  'a function': 'Leave it out',
+  'a Map': 'Use a plain object, such as Object.fromEntries(map)',
+  'a Set': 'Use an array, such as [...set]',
+  'an invalid Date': 'Use a valid Date or null',
+  'a Promise': 'Await it first',
+  'a View': 'Use JSON.parse(JSON.stringify(view))',
+}
+
+function usual(what: string): string {
+  if (/Buffer$/.test(what)) return 'Use new Uint8Array(buffer)'
+  if (/(Array|DataView)$/.test(what)) return 'Use new Uint8Array(array.buffer, array.byteOffset, array.byteLength)'
+  return /(Blob|File)$/.test(what) ? 'Use new Uint8Array(await blob.arrayBuffer())' : 'Use a plain object'
+}
+
+/** Throws an error that names the first part of a value that cannot be saved. */
+function refuseValue({ value: whole, depthMax }: Whole): never {
+  const path: (string | number)[] = []
+  const above: unknown[] = []
+  let left = valueSizeMax
+
+  function search(value: unknown): void {
+    if (typeof value === 'string') {
+      if (!isWellFormed(value)) refuse(`the ill-formed text ${show(value)}`, value, 'Use text.toWellFormed()')
+    } else if (typeof value === 'number') {
+      if (!Number.isFinite(value)) refuse(String(value), value, 'Use a finite number or null')
+    } else if (Array.isArray(value) || isPlainObject(value)) searchWithin(value as Record<string, unknown>)
+    else if (value !== null && typeof value !== 'boolean' && !isBytes(value) && !isValidDate(value))
+      refuse(kindOf(value).replace(/^a Date$/, 'an invalid Date'), value)
+  }
+
+  function searchWithin(value: Readonly<Record<string, unknown>>): void {
+    const first = above.indexOf(value)
+    if (first >= 0) {
+      const target = first === 0 ? 'the whole value' : `\`${pathText(path.slice(0, first))}\``
+      refuse('a cycle', value, `It leads back to ${target}: save an id instead`)
+    }
+    if (above.length === depthMax) refuse(`more than ${depthMax} levels of nesting`, value, 'Use a flatter value')
+    if (--left < 0) refuse(`more than ${valueSizeMax} arrays and records`, value, 'Split the value')
+    above.push(value)
+    // The keys of an array include its holes.
+    for (const key of Array.isArray(value) ? value.keys() : Object.keys(value).sort()) {
+      path.push(key)
+      if (!(key in value)) refuse('a hole of a sparse array', undefined)
+      if (!isWellFormed(`${key}`)) refuse('an ill-formed key', key, 'Use key.toWellFormed()')
+      search(value[key])
+      path.pop()
+    }
+    above.pop()
+  }
+
+  function refuse(what: string, got: unknown, fix = instead[what] ?? usual(what)): never {
+    const place = path.length === 0 ? '' : ` in \`${pathText(path)}\``
+    throw new InvariantError('value', `Cannot save ${what}${place}. ${fix}. Nothing was written.`, got)
+  }
+
+  search(whole)
+  // Only a getter that answers differently each time comes here.
+  return refuse('a value that changes while it is read', whole)
+}

@@ -1,0 +1,30 @@
+/**
+ * Which replica ids a state names, from what its type writes.
+ */
+import type { ReplicaId } from '../clocks/replica-id'
+import type { DotWithStamp, Writer } from './format'
+import { goneStamp } from './format'
+import { sizeWriter } from './size-writer'
+
+/** Adds the ids that `write` names. Keys of some types hold dots as text, so what follows an `@` there counts as one. */
+export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void): void {
+  const collector: Writer = Object.assign(sizeWriter(), {
+    id: (id: ReplicaId) => void ids.add(id),
+    dot: (id: ReplicaId) => void ids.add(id),
+    gone: (id: ReplicaId) => void ids.add(id),
+    text: () => undefined,
+    value: () => undefined,
+    optional: () => undefined,
+    numbers: () => undefined,
+    key(of: unknown) {
+      if (typeof of === 'string' && of.includes('@')) ids.add(of.slice(of.indexOf('@') + 1) as ReplicaId)
+    },
+    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, each: (entry: Entry, to: Writer) => void) {
+      for (const entry of entries) {
+        ids.add(entry.id)
+        if (entry.stamp !== goneStamp) each(entry, collector)
+      }
+    },
+  })
+  write(collector)
+}

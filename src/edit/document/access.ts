@@ -1,0 +1,139 @@
+/**
+ * Reads the lines of a document in a store, and writes edits to it, through the same model as the editor bindings.
+ */
+
+import { isPlainObject } from '../../codec/value'
+import { invariant, pathText, show } from '../../core/base/error'
+import type { StoreField } from '../../guarantees/eventual/handle'
+import type { Path } from '../../replica/places'
+import type { Receipt } from '../../store/receipt'
+import { receiptFor } from '../../store/receipts'
+import type { TextEdit } from '../../types/sequences/text/text'
+import type { StructState } from '../../types/struct'
+import type { TextHandle } from '../adapter'
+import { isScriptUrl } from '../blocks'
+import type { Line } from '../blocks-lines'
+import { type Changes, transformed } from '../changes'
+import { classScope, classState, editAt, fieldOf, partAt } from '../field'
+import { type FieldVersion, stateOfVersion } from '../field-version'
+import { hidingReturns } from '../line-endings'
+import { richModel } from '../rich-model'
+import { trimmed } from '../shown-text'
+import { hasMarks } from '../text-model'
+import type { Difference } from './difference'
+import { changed, rebased } from './rebase'
+
+/** The options that select a document and one of its versions. */
+export interface DocumentOptions {
+  /** The path to a document inside the field, such as `['page-1', 'body']`. Default: the field itself. */
+  readonly path?: Path | undefined
+  /**
+   * The version to read, from `editing(handle).version`. When you write, pass the version that you read: all later changes are
+   * then kept. Default: the current version.
+   */
+  readonly version?: FieldVersion | undefined
+}
+
+/** One version of a document. */
+export interface StoredDocument {
+  /** Names the field and path in errors. */
+  readonly name: string
+  readonly lines: Line[]
+  /** Writes a difference from `lines` as one change. */
+  readonly write: (difference: Difference) => Receipt
+  /** Does the same within a change. `edit` has the mutators of the field's class. */
+  readonly writeIn: (edit: object, difference: Difference) => void
+}
+
+/** Reads the document that the arguments of a public function name. Marks that `knows` rejects are hidden, and kept. */
+export function documentOf(
+  call: string,
+  handle: TextHandle,
+  options: DocumentOptions = {},
+  knows?: (mark: string) => boolean,
+  canOverlap?: (mark: string) => boolean,
+): StoredDocument {
+  const field = fieldOf(call, handle)
+  const { path = [], version } = Object(options) as DocumentOptions
+  invariant(isPlainObject(options) && !('save' in options) && Array.isArray(path), 'argument', () => {
+    return `${call}: expected options such as { path: ['body'], version }, got ${show(options)}.`
+  })
+  return documentIn(
+    field,
+    version === undefined ? classState(field) : stateOfVersion(field, version),
+    path,
+    knows,
+    canOverlap,
+  )
+}
+
+/** Reads the document at a path, in a state of the field's class. */
+export function documentIn(
+  field: StoreField,
+  state: StructState,
+  path: Path,
+  knows = (_: string): boolean => true,
+  canOverlap = (_: string): boolean => false,
+): StoredDocument {
+  const { context, place } = field
+  const name = pathText([place.label, ...path] as string[])
+  const [type, base] = partAt(field, state, path)
+  invariant(hasMarks(type), 'argument', () => `${name}: expected a richDocument, got ${type.tag}. Check the path.`)
+  const model = hidingReturns(richModel(knows, canOverlap)(type))
+  const repairsOf = (of: unknown): Changes => model.repairs(of, 0, Infinity)
+  const repairs = repairsOf(base)
+  const lines = changed(changed([], model.changes(undefined, base)), repairs)
+
+  function writeIn(edit: object, { inline, structure }: Difference): void {
+    const read = (): unknown => partAt(field, classScope(edit).read(), path)[1]
+    const write = (changes: Changes): void => {
+      const steps = trimmed(changes)
+      const isExact = steps.length === 0 || model.write(editAt(field, edit, path) as TextEdit, steps, read)
+      invariant(isExact, 'argument', () => {
+        return `${name}: cannot store this content. Use a richDocument, well-formed text and JSON values.`
+      })
+    }
+    if ([...inline, ...structure].every(step => 'retain' in step && !step.marks)) return
+    const isCurrent = read() === base
+    write(repairsOf(read()))
+    // The lines include the repairs of their version. If those are stored by now, the last step removes the second line feed.
+    const unrepaired = isCurrent ? [] : model.changes(base, read())
+    const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
+    write(transformed(again, unrepaired, true))
+    const since = transformed(unrepaired, again, false)
+    for (const changes of isCurrent ? [inline, structure] : rebased(lines, inline, structure, since)) write(changes)
+    if (again.length > 0) write(repairsOf(read()))
+  }
+
+  return {
+    name,
+    lines,
+    writeIn,
+    write(difference) {
+      context.rights.check([place.label])
+      return receiptFor(
+        context,
+        context.change(place.of, (edit: object) => writeIn(edit, difference)),
+      )
+    },
+  }
+}
+
+/** Throws if new content has a script URL in an attribute or a link. */
+export function checkUrls(name: string, content: unknown): void {
+  JSON.stringify(content, (key, value) => {
+    invariant(
+      !/(href|src|url|link)$/i.test(key) || typeof value !== 'string' || !isScriptUrl(value),
+      'argument',
+      () => {
+        return `${name}: cannot store the script URL ${show(value)}. Remove it.`
+      },
+    )
+    return value
+  })
+}
+
+/** Throws if new content is nested more deeply than editors show it. */
+export function checkDepth(name: string, depth: number, max = 100): void {
+  invariant(depth <= max, 'argument', () => `${name}: the content is nested too deeply. Use at most 100 levels.`)
+}

@@ -1,0 +1,182 @@
+/**
+ * Finds the old line that each line of a new document stands for.
+ *
+ * Blocks are matched level by level, so an edit stays in its item or cell. Lines that changed their container are matched afterwards.
+ */
+
+import type { Line, Span } from '../blocks-lines'
+import { commonItems } from '../blocks-match'
+import { isCell } from '../blocks-tables'
+import { linesIn, type Tree } from '../blocks-tree'
+
+/** A line as a format has it. `key` is the stored line that it stands for. */
+export interface FormatLine extends Line {
+  key?: Line | undefined
+  /** The format leaves this line out. */
+  readonly isHidden?: boolean
+  /** The inline objects that the format leaves out, by their offset in `text`. */
+  readonly hidden?: readonly (readonly [offset: number, span: Span])[]
+}
+
+/** The index of an item in an old and in a new list. */
+export type Pair = readonly [older: number, newer: number]
+
+/** Returns a longest common subsequence. Values that only one list has do not count against the limit of the search. */
+export function commonValues<T>(older: readonly T[], newer: readonly T[]): Pair[] {
+  const shared = (own: readonly T[], other: Set<T>): number[] => own.flatMap((value, i) => (other.has(value) ? i : []))
+  const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
+  const pairs = commonItems(
+    a.map(i => older[i]),
+    b.map(j => newer[j]),
+  )
+  return pairs.map(([i, j]) => [a[i], b[j]] as Pair)
+}
+
+/** Adds the pairs that `match` finds between the known ones. */
+function refined<T>(pairs: readonly Pair[], older: T[], newer: T[], match: (a: T[], b: T[]) => Pair[]): Pair[] {
+  let [from, to] = [0, 0]
+  const all = [...pairs, [older.length, newer.length] as const].flatMap<Pair>(([i, j]) => {
+    const found = from < i && to < j ? match(older.slice(from, i), newer.slice(to, j)) : []
+    const moved = found.map(([x, y]): Pair => [from + x, to + y])
+    ;[from, to] = [i + 1, j + 1]
+    return [...moved, [i, j]]
+  })
+  return all.slice(0, -1)
+}
+
+/** What a block is compared by. */
+interface Summary {
+  readonly type: string
+  readonly text: string
+  readonly isLeaf: boolean
+  words?: Set<string>
+}
+
+function summaryOf(tree: Tree): Summary {
+  const lines = (linesIn(tree) as FormatLine[]).filter(line => !line.isHidden)
+  const text = lines.map(line => line.text).join('\n') || `\0${tree.attrs?.src ?? tree.type}`
+  return { type: tree.type, text, isLeaf: !tree.children }
+}
+
+function isSimilar(a: Summary, b: Summary): boolean {
+  // Chinese and Japanese have no spaces, so each character counts as a word.
+  const wordsOf = (text: string): Set<string> => new Set(text.match(/[\u3040-\u9fff]|[^\s\p{P}\u3040-\u9fff]+/gu))
+  a.words ??= wordsOf(a.text)
+  b.words ??= wordsOf(b.text)
+  let count = 0
+  for (const word of a.words) if (b.words.has(word)) count++
+  return a.isLeaf === b.isLeaf && count > 0 && 4 * count >= a.words.size + b.words.size
+}
+
+/** Pairs edited blocks. It skips the parts of a split or joined line, since only a comparison of all parts keeps their text. */
+function similarPairs(older: Summary[], newer: Summary[]): Pair[] {
+  const pairs = commonItems(older, newer, isSimilar)
+  const hasNeighbour = (whole: Summary, list: Summary[], at: number, side: 0 | 1, k: number): boolean =>
+    [-1, 1].some(step => {
+      const text = pairs[k + step]?.[side] !== at + step && list[at + step]?.text.trim()
+      const isLine = whole.isLeaf || !whole.text.includes('\n')
+      return !!text && isLine && whole.text.includes(text) && !list[at]?.text.includes(text)
+    })
+  return pairs.filter(
+    ([i, j], k) =>
+      !hasNeighbour(older[i] as Summary, newer, j, 1, k) && !hasNeighbour(newer[j] as Summary, older, i, 0, k),
+  )
+}
+
+function byPosition(older: Summary[], newer: Summary[]): Pair[] {
+  const isAlike = ({ type }: Summary, i: number): boolean => type === newer[i]?.type || isCell(type)
+  return older.length === newer.length && older.every(isAlike) ? older.map((_, i) => [i, i]) : []
+}
+
+/** Pairs equal blocks, then similar ones between those, then the rest by position. */
+function pairsOf(older: Summary[], newer: Summary[]): Pair[] {
+  const texts = (list: Summary[]): string[] => list.map(({ text, isLeaf }) => `${isLeaf}${text}`)
+  // The cells of a row keep their columns.
+  const equal = isCell(older[0]?.type) && older.length === newer.length ? [] : commonValues(texts(older), texts(newer))
+  const passes = isCell(older[0]?.type) ? [byPosition, similarPairs] : [similarPairs, byPosition]
+  return passes.reduce((pairs, match) => refined(pairs, older, newer, match), equal)
+}
+
+/** Gives new lines the keys of the old lines that they match. */
+export function matchLines(older: FormatLine[], newer: FormatLine[]): Pair[] {
+  const summaries = (lines: Line[]): Summary[] => lines.map(line => summaryOf({ ...line.block, lines: [line] }))
+  const pairs = pairsOf(summaries(older), summaries(newer))
+  for (const [i, j] of pairs) (newer[j] as FormatLine).key = older[i]?.key
+  return pairs
+}
+
+/** Returns true for a block that the format leaves out. */
+export function isHidden(tree: Tree): boolean {
+  return !!(tree.lines?.[0] as FormatLine | undefined)?.isHidden
+}
+
+/** Returns the blocks that are not hidden. */
+export function visible(trees: readonly Tree[] = []): Tree[] {
+  return trees.filter(tree => !isHidden(tree))
+}
+
+/** Returns the new blocks with the hidden ones of `older` among them. Sets the keys of their lines. */
+function matchSiblings(older: readonly Tree[], all: readonly Tree[]): Tree[] {
+  const shown = older.flatMap((tree, i) => (isHidden(tree) ? [] : i))
+  const newer = visible(all)
+  const pairs = pairsOf(
+    shown.map(i => summaryOf(older[i] as Tree)),
+    newer.map(summaryOf),
+  )
+  const result: Tree[] = []
+  let [from, to] = [0, 0]
+  for (const [k, j] of [...pairs, [shown.length, newer.length] as const]) {
+    const i = shown[k] ?? older.length
+    const [a, b] = [older[i], newer[j]]
+    // Hidden blocks stay before the next old block. Between replaced ones, they keep their index.
+    const gap = older.slice(from, i)
+    const last = gap.findLastIndex(tree => !isHidden(tree))
+    for (const tree of gap.slice(0, last + 1))
+      if (isHidden(tree)) result.push(tree)
+      else if (to < j) result.push(newer[to++] as Tree)
+    for (const tree of newer.slice(to, j).concat(gap.slice(last + 1))) result.push(tree)
+    if (!a || !b) break
+    if (a.lines?.length === 1 && b.lines?.length === 1) (b.lines[0] as FormatLine).key = a.lines[0]?.key as Line
+    else if (a.lines && b.lines) matchLines(a.lines as FormatLine[], b.lines as FormatLine[])
+    result.push(a.children && b.children ? { ...b, children: matchSiblings(a.children, b.children) } : b)
+    ;[from, to] = [i + 1, j + 1]
+  }
+  return result
+}
+
+/** Returns the new document with the hidden blocks of the old one. Sets the keys of its lines. */
+export function matched(older: readonly Tree[], newer: readonly Tree[]): Tree[] {
+  const trees = matchSiblings(older, newer)
+  const [a, b] = [older, trees].map(list => (list.flatMap(linesIn) as FormatLine[]).filter(line => !line.isHidden)) as [
+    FormatLine[],
+    FormatLine[],
+  ]
+  refined(commonKeys(a, b), a, b, matchLines)
+  // A hidden block whose container is gone follows the line before it, if that is still there.
+  const kept = new Set(trees.flatMap(linesIn).map(line => line.key))
+  const followers = new Map<unknown, Tree[]>()
+  let after: Tree[] = []
+  for (const tree of older.flatMap(leavesIn)) {
+    if (!isHidden(tree)) {
+      after = []
+      followers.set(tree.lines?.at(-1)?.key, after)
+    } else if (!kept.has(tree.lines?.[0]?.key)) after.push(tree)
+  }
+  const withFollowers = (tree: Tree): Tree[] =>
+    tree.children
+      ? [{ ...tree, children: tree.children.flatMap(withFollowers) }]
+      : [tree, ...(followers.get(tree.lines?.at(-1)?.key) ?? [])]
+  return trees.flatMap(withFollowers)
+}
+
+function leavesIn(tree: Tree): Tree[] {
+  return tree.children?.flatMap(leavesIn) ?? [tree]
+}
+
+/** Pairs the lines that have the same key. */
+export function commonKeys(older: readonly Line[], newer: readonly Line[]): Pair[] {
+  return commonValues(
+    older.map(line => line.key),
+    newer.map(line => line.key),
+  )
+}

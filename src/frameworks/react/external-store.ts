@@ -1,0 +1,9 @@
+/** React is imported as a whole, so that an old version gets an explanation instead of a missing export. */
+import * as react from 'react'
+import { checkPeer } from '../../core/base/peer-version'
+
+/** @throws InvariantError `argument` if React lacks this hook. */
+export const useSyncExternalStore: typeof react.useSyncExternalStore = (subscribe, read, readServer) => {
+  checkPeer('react', '18', react.useSyncExternalStore !== undefined)
+  return react.useSyncExternalStore(subscribe, read, readServer)
+}

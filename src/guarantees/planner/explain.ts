@@ -1,0 +1,232 @@
+/**
+ * Predicts the behavior and cost of a guarantee in a topology.
+ *
+ * Load is not modeled: machines are never busy, and the network loses no messages.
+ */
+
+import { checkNumber, checkThat, checkWhole } from '../../quorum/systems/checks'
+import type { ReadWrite } from '../../quorum/systems/counts'
+import { majorityOf } from '../../quorum/systems/counts'
+import type { Guaranteed } from '../../schema/catalog'
+import type { Quorum } from '../../schema/fields/quorum'
+import { quorumLevel, sizeAmong } from '../../schema/fields/quorum-level'
+import type { Strong } from '../../schema/fields/strong'
+import type { AnyCrdt } from '../../types/contract'
+import { quorumCosts, quorumStaleness, sizesOf, strongCosts, type Tries } from './asked-costs'
+import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
+import { atOnce, deliveriesMs, localLosses, stalenessOf } from './local-costs'
+import { isPlanned } from './needs'
+import { msText, percentText } from './number-text'
+import { provenAgesMs, provenPart } from './proven-age'
+import { type Places, pairsOf, placesOf, type Topology } from './topology'
+import { meanOf, quantilesOf } from './trials'
+
+/** Options of `explain` and `compare`. */
+export interface ExplainOptions {
+  /** The number of latency samples, from 100 to 1,000,000. Default: 10,000. */
+  readonly trials?: number
+  /** The seed of the random samples. Default: 1. */
+  readonly seed?: number
+  /** The times after a write, in milliseconds, for which `staleness.fresh` is reported. Default: 0, 10, 100 and 1,000. */
+  readonly afterMs?: readonly number[]
+}
+
+// Takes about 10 ms. With varying latencies it is O(trials × members), up to a second for 64 members. The model of quorum data
+// follows Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012).
+/**
+ * Predicts the latency, availability and staleness of a field in a topology.
+ *
+ * It samples latencies from a seed. With fixed latencies, the result for a field that needs no round trips is exact. The model
+ * assumes:
+ *
+ * - No message is lost, nothing is slower than the given latencies, and members fail independently.
+ * - Weak, eventual, causal, session and bounded changes travel directly from writer to reader. To model a server between them, use a
+ * link with a latency of `kind: 'sum'`.
+ * - A session read starts right after a write on another replica, which is the worst case.
+ * - Quorum writes do not overlap, and each reads the newest version first. Sizes that a store would reject are explained too.
+ * - All readers and writers use a strong field equally often, one at a time. The last one to use it needs one round trip, any other
+ * three.
+ * - A crash hits a writer that has a storage, right after a write.
+ *
+ * @throws InvariantError `argument` if a value in the topology or options is out of range, or a quorum exceeds the members.
+ *
+ * @example
+ * ```ts
+ * import { register, strong } from 'meldkit'
+ * import { explain } from 'meldkit/planner'
+ *
+ * const stock = explain(strong(register(10)), { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['fra'] })
+ * stock.write.latencyMs.p50 // => 81
+ * stock.split.smaller.write // => 'fails'
+ * ```
+ *
+ * @see docs/which-guarantee.md#compare-the-costs
+ */
+export function explain(field: Guaranteed, topology: Topology, options: ExplainOptions = {}): Explained {
+  checkThat(
+    isPlanned(field.guarantee),
+    'Explain: expected a guarantee that the planner has a model of',
+    field.guarantee,
+  )
+  const places = placesOf(topology)
+  const tries = triesOf(options)
+  const facts = factsOf(field, places, tries)
+  const { guarantee, type } = field
+  return { guarantee, type: type.tag, ...facts, givesUp: givesUp(field, facts) }
+}
+
+function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Tries {
+  checkWhole('Explain: trials', trials, 100, 1_000_000)
+  checkThat(Array.isArray(afterMs), 'Explain: afterMs must be an array of milliseconds', afterMs)
+  for (const ms of afterMs) checkNumber('Explain: each value of afterMs', ms, 0, 1e12)
+  return { trials, seed, afterMs }
+}
+
+function factsOf(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+  if (datum.guarantee === 'strong') return strongFacts(datum, places, tries)
+  if (datum.guarantee === 'quorum') return quorumFacts(datum, places, tries)
+  return localFacts(datum, places, tries)
+}
+
+const nothing = { kind: 'nothing' } as const
+const everything = { kind: 'everything' } as const
+const nothingLost: CrashLosses = { process: nothing, disk: nothing, machine: nothing }
+
+const neverStale = ({ afterMs }: Tries): Staleness => ({
+  fresh: afterMs.map(at => ({ afterMs: at, probability: 1 })),
+  freshAfterMs: { p50: 0, p99: 0, p999: 0 },
+})
+
+function strongFacts(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+  const { length } = places.members
+  const split = splitOf(datum, length, majoritySizes(length))
+  const crash = length > 1 ? nothingLost : { process: nothing, disk: everything, machine: everything }
+  return { ...strongCosts(places, tries), split, crash, staleness: neverStale(tries), ...classesOf(split, true, true) }
+}
+
+function quorumFacts(datum: Quorum<AnyCrdt>, places: Places, tries: Tries): ExplainedFacts {
+  const { length } = places.members
+  const sizes = sizesOf(datum, places.members)
+  const split = splitOf(datum, length, sizes)
+  const isMet = sizes.read + sizes.write > length
+  return {
+    ...quorumCosts(places, sizes, tries),
+    split,
+    crash: sizes.write > 1 ? nothingLost : { ...localLosses(places, tries), process: { kind: 'nothing' } },
+    staleness: isMet ? neverStale(tries) : quorumStaleness(places, sizes, tries),
+    ...classesOf(split, quorumLevel(datum, places.members).level === 'linearizable', isMet),
+  }
+}
+
+type Local = Exclude<Guaranteed, Quorum<AnyCrdt> | Strong<AnyCrdt>>
+
+function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts {
+  const deliveries = deliveriesMs(places, datum.guarantee === 'weak' ? datum.gatherMs : 'acknowledged', tries)
+  const staleness = stalenessOf(deliveries, tries)
+  const split = splitOf(datum, places.members.length, undefined)
+  const common = { write: atOnce, split, ...classesOf(split, false, false) }
+  switch (datum.guarantee) {
+    case 'weak': {
+      // They are in memory alone.
+      return { ...common, read: atOnce, staleness, crash: { process: everything, disk: nothing, machine: everything } }
+    }
+    case 'session': {
+      // Who has just written elsewhere waits for what it wrote, as long as somebody has it who can be reached.
+      const read = {
+        ...atOnce,
+        latencyMs: staleness.freshAfterMs,
+        availability: meanOf(
+          pairsOf(places).map(({ writer, reader }) => (writer === reader ? 1 : places.upOf(writer))),
+        ),
+      }
+      return { ...common, read, staleness, crash: localLosses(places, tries) }
+    }
+    case 'bounded': {
+      const ages = provenAgesMs(datum, places, tries)
+      const read = { ...atOnce, availability: datum.otherwise === 'serve' ? 1 : provenPart(datum, places, ages) }
+      return {
+        ...common,
+        read,
+        staleness: { ...staleness, provenMs: quantilesOf(ages) },
+        crash: localLosses(places, tries),
+      }
+    }
+    default:
+      return { ...common, read: atOnce, staleness, crash: localLosses(places, tries) }
+  }
+}
+
+/** The sentence. */
+function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
+  const { read, write, staleness, split } = facts
+  const membersCount = split.larger.members + split.smaller.members
+  const late = `Other replicas see a change after ${msText(staleness.freshAfterMs.p50)} (p99 ${msText(staleness.freshAfterMs.p99)})`
+  switch (datum.guarantee) {
+    case 'weak':
+      return `Any update may be lost. ${late}.`
+    case 'eventual':
+      return `Reads may be stale, and changes may appear out of order. ${late}.`
+    case 'causal':
+      return `Reads may be stale. ${late}, or later if it waits for an earlier change.`
+    case 'session':
+      return `A read right after a write on another replica waits ${msText(read.latencyMs.p50)} (p99 ${msText(read.latencyMs.p99)}).`
+    case 'bounded':
+      return datum.otherwise === 'serve'
+        ? `Reads may be ${msText(datum.stalenessMs)} old. Older ones are marked tooStale.`
+        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
+    case 'quorum':
+      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, and ${quorumRisk(datum, facts, membersCount)}.`
+    default:
+      return `Each change takes ${msText(write.latencyMs.p50)}. Reads and writes are unavailable ${split.larger.write === 'works' ? `with only ${split.smaller.members} of ${membersCount} members reachable` : 'on both sides of an even partition'}.`
+  }
+}
+
+function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: ExplainedFacts, length: number): string {
+  if (sizeAmong(read, { length }) + sizeAmong(write, { length }) <= length) {
+    const atOnce = staleness.fresh.find(({ afterMs }) => afterMs === 0)?.probability ?? 1
+    const missing =
+      atOnce < 1 ? `${percentText(1 - atOnce)} of the reads right after a write` : 'reads that are quicker than a write'
+    return `${missing} miss it, so a store rejects these sizes`
+  }
+  if (type.tag === 'register') return 'one of two concurrent writes is overwritten'
+  return 'a read may miss a write in progress'
+}
+
+/** Both sides of the most even split. `sizes`: how many members reads and writes need, of data that ask them. */
+function splitOf(datum: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
+  const larger = Math.ceil(members / 2)
+  return { larger: sideOf(datum, larger, members, sizes), smaller: sideOf(datum, members - larger, members, sizes) }
+}
+
+function sideOf(datum: Guaranteed, here: number, members: number, sizes: ReadWrite | undefined): SplitSide {
+  if (sizes !== undefined) {
+    const none: InSplit = 'otherwise' in datum && datum.otherwise === 'queue' ? 'waits' : 'fails'
+    const answer = (needed: number): InSplit => (here >= needed ? 'works' : none)
+    return { members: here, read: answer(sizes.read), write: answer(Math.max(sizes.read, sizes.write)) }
+  }
+  const isWhole = here === members
+  if (datum.guarantee === 'session' && !isWhole) return { members: here, read: 'waits', write: 'works' }
+  if (datum.guarantee === 'bounded' && !isWhole) {
+    return { members: here, read: datum.otherwise === 'serve' ? 'old' : 'fails', write: 'works' }
+  }
+  return { members: here, read: 'works', write: 'works' }
+}
+
+/** How many members strong data need. */
+function majoritySizes(members: number): ReadWrite {
+  return { read: majorityOf(members), write: majorityOf(members) }
+}
+
+/** The classes of CAP and PACELC. `isFresh`: no read misses a write that was answered, while all are there. */
+function classesOf(
+  { larger, smaller }: Split,
+  isLinearizable: boolean,
+  isFresh: boolean,
+): Pick<Explained, 'cap' | 'pacelc'> {
+  const answers = [larger, smaller].flatMap(({ read, write }) => [read, write])
+  const isAvailable = answers.every(answer => answer === 'works' || answer === 'old')
+  return {
+    cap: isLinearizable ? 'CP' : isAvailable ? 'AP' : 'neither',
+    pacelc: `${isAvailable ? 'PA' : 'PC'}/${isFresh ? 'EC' : 'EL'}`,
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Where data live and how far it is from one place to another: what predictions of `explain` are made from.
+ *
+ * Left out: links that differ by direction, and failures that come together. A region that fails as one is one member.
+ */
+import { show } from '../../core/base/error'
+import { checkLatency, type Latency } from '../../quorum/estimates/latency'
+import { checkNumber, checkThat } from '../../quorum/systems/checks'
+import { quorumMembersMax } from '../../quorum/systems/quorums'
+
+/**
+ * The machines of a deployment and the latencies between them, as plain JSON. A latency that is a number is constant, in
+ * milliseconds.
+ */
+export interface Topology {
+  /** The names of the 1 to 64 members. They vote on strong and quorum data, and store a copy of every field. */
+  readonly members: readonly string[]
+  /** The one-way latency between two machines. */
+  readonly latency: number | Latency
+  /** Pairs of machines with a different latency. If a pair is listed twice, the last entry applies. */
+  readonly links?: readonly TopologyLink[]
+  /** The time until a disk write is durable. Default: 1 ms. */
+  readonly disk?: number | Latency
+  /** The fraction of time that a member is up and reachable, for all members or by name. Default: 0.99. */
+  readonly up?: number | { readonly [member: string]: number }
+  /** The machines that write, all equally often: members, or clients such as a phone. Default: the members. */
+  readonly writers?: readonly string[]
+  /** The machines that read, all equally often. Default: the members. */
+  readonly readers?: readonly string[]
+  /** The write rate of the field, summed over all writers. Default: 1. */
+  readonly writesPerSecond?: number
+}
+
+/** The latency between two machines. */
+export interface TopologyLink {
+  readonly between: readonly [string, string]
+  readonly latency: number | Latency
+}
+
+/** A topology that was checked, with all its parts. */
+export interface Places {
+  readonly members: readonly string[]
+  readonly writers: readonly string[]
+  readonly readers: readonly string[]
+  /** One way; nothing from a place to itself. */
+  readonly between: (from: string, to: string) => Latency
+  readonly disk: Latency
+  /** Whoever asks is up, or would not ask: the chance of any other member. */
+  readonly upOf: (member: string) => number
+  /** The mean time from one write of a writer to its next. */
+  readonly gapMs: number
+}
+
+/** Where a write is made, and where it is read. */
+export interface Pair {
+  readonly writer: string
+  readonly reader: string
+}
+
+/** All who write with all who read elsewhere; with themselves when there is nobody else. */
+export function pairsOf({ writers, readers }: Pick<Places, 'writers' | 'readers'>): readonly Pair[] {
+  const all = writers.flatMap(writer => readers.map(reader => ({ writer, reader })))
+  const elsewhere = all.filter(({ writer, reader }) => writer !== reader)
+  return elsewhere.length > 0 ? elsewhere : all
+}
+
+/** A latency that is always the same. */
+export function always(ms: number): Latency {
+  return { kind: 'uniform', fromMs: ms, toMs: ms }
+}
+
+/** Checks a topology and fills in what it leaves out. */
+export function placesOf(topology: Topology): Places {
+  const { members, links = [], disk = 1, up = 0.99, writesPerSecond = 1 } = topology
+  const { writers = members, readers = members } = topology
+  for (const [what, names] of Object.entries({ members, writers, readers })) checkNames(what, names)
+  checkNumber('Topology: writesPerSecond', writesPerSecond, 1e-9, 1e6)
+  const usual = latencyOf(topology.latency)
+  const others = new Map<string, Map<string, Latency>>()
+  const known = new Set([...members, ...writers, ...readers])
+  for (const { between, latency } of links) {
+    checkThat(
+      between.every(name => known.has(name)) && between[0] !== between[1],
+      `Topology: a link must connect two of ${[...known].join(', ')}`,
+      between,
+    )
+    for (const from of between) {
+      const to = between[from === between[0] ? 1 : 0]
+      others.set(from, new Map(others.get(from)).set(to, latencyOf(latency)))
+    }
+  }
+  const upOf = (member: string) => {
+    if (typeof up === 'number') return up
+    return (Object.hasOwn(up, member) ? up[member] : undefined) ?? 0.99
+  }
+  for (const member of members) checkNumber(`Topology: the uptime of ${member}`, upOf(member), 0, 1)
+  return {
+    members,
+    writers,
+    readers,
+    between: (from, to) => (from === to ? here : (others.get(from)?.get(to) ?? usual)),
+    disk: latencyOf(disk),
+    upOf,
+    gapMs: (1000 * writers.length) / writesPerSecond,
+  }
+}
+
+const here = /* @__PURE__ */ always(0)
+
+function latencyOf(latency: number | Latency): Latency {
+  return checkLatency(typeof latency === 'number' ? always(latency) : latency)
+}
+
+function checkNames(what: string, names: readonly string[]): void {
+  const isList = Array.isArray(names) && names.length > 0 && names.length <= quorumMembersMax
+  checkThat(isList, `Topology: expected 1 to ${quorumMembersMax} names in ${what}`, names)
+  const wrong = names.find((name, at) => typeof name !== 'string' || name === '' || names.indexOf(name) !== at)
+  checkThat(
+    wrong === undefined,
+    `Topology: each name of ${what} ${show(names)} must be a unique, non-empty string`,
+    wrong,
+  )
+}

@@ -1,0 +1,159 @@
+/**
+ * The two phases of a register operation: query a read quorum, then store the result on a write quorum.
+ *
+ * Replicas that already hold the result count for the second phase. If they form a write quorum, the phase is skipped, which is the
+ * fast path of reads. A write has a new tag, so it never skips it.
+ */
+import type { OperationId } from '../../core/base/operation-id'
+import type { Configuration } from '../systems/configuration'
+import type { AbdAnswer, AbdAsk } from './abd-replica'
+import { failureOf, type Operation } from './operation'
+import { type Round, roundOf, setOf } from './round'
+import { type RoundRun, type Rounds, roundStep, type Turn } from './rounds'
+import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
+
+/** Options of `abdRead` and `abdWrite`. */
+export interface AbdOptions {
+  readonly id: OperationId
+  /** The replicas and their quorums. A joint epoch requires a quorum of both systems. */
+  readonly configuration: Configuration
+  /** The time limit of the operation, in milliseconds. Default: 2,000. */
+  readonly deadlineMs?: number
+  /** The interval in milliseconds at which requests to silent replicas are resent. Default: 100. */
+  readonly againMs?: number
+}
+
+/** The state of a running `abdRead` or `abdWrite`. */
+export interface AbdState<Value> {
+  readonly phase: 'new' | 'query' | 'store' | 'done'
+  /** Call 1 is the query, 2 the store. */
+  readonly round: Round
+  /** The largest tag found, with its value. In the phase `store`, the tag and value being stored. */
+  readonly best: Versioned<Tag, Value> | undefined
+  /** The replicas that are known to hold `best`. */
+  readonly holders: readonly string[]
+  /** True if an earlier attempt of this write was found on a replica. */
+  readonly isTraced: boolean
+}
+
+/** What tells a read, a write and a resumed write apart. */
+export interface AbdPlan<Value> extends AbdOptions {
+  /** The value and tag that are stored from the start, without a query. */
+  readonly known?: Versioned<Tag, Value>
+  /** What a write makes of the largest tag; absent in a read and in a resumed write. */
+  readonly write?: (largest: Tag) => Versioned<Tag, Value>
+  /** Present in a resumed write: it goes on when it has found a trace, and tells the value that it was to write. */
+  readonly resumed?: { readonly value: Value }
+}
+
+interface Run<Value> extends RoundRun {
+  readonly epoch: number
+  readonly known: AbdPlan<Value>['known']
+  readonly write: AbdPlan<Value>['write']
+  readonly resumed: AbdPlan<Value>['resumed']
+}
+
+type State<Value> = AbdState<Value>
+
+/** The operation of a plan. */
+export function abdOperation<Value>(
+  plan: AbdPlan<Value>,
+): Operation<State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> {
+  const { id, configuration, deadlineMs = 2000, againMs = 100, known, write, resumed } = plan
+  const { epoch, system } = configuration
+  const run: Run<Value> = { id, epoch, system, deadlineMs, attemptMs: againMs, known, write, resumed }
+  const rounds: Rounds<Run<Value>, State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> = {
+    ask,
+    quorums,
+    begin,
+    hear,
+    enough,
+    again,
+    isCertain,
+  }
+  return {
+    id,
+    initial: { phase: 'new', round: roundOf(0), best: undefined, holders: [], isTraced: false },
+    step(state, event) {
+      if (event.kind !== 'answer' || event.answer.kind !== 'epoch') return roundStep(rounds, run, state, event)
+      const { state: next, effects } = roundStep(rounds, run, state, failureOf(event))
+      return { state: next, effects: [{ kind: 'note', note: 'replica in a later epoch' }, ...effects] }
+    },
+  }
+}
+
+function ask<Value>({ id, epoch, resumed }: Run<Value>, { phase, best }: State<Value>): AbdAsk<Value> {
+  if (phase === 'store') return { kind: 'store', epoch, stored: best as Versioned<Tag, Value> }
+  return resumed === undefined ? { kind: 'query', epoch } : { kind: 'query', epoch, trace: id }
+}
+
+function quorums<Value>({ system }: Run<Value>, { phase }: State<Value>) {
+  return phase === 'query' ? system.reads : system.writes
+}
+
+function begin<Value>(run: Run<Value>, { best, holders, isTraced }: State<Value>): Turn<State<Value>, Value> {
+  if (run.known !== undefined) return storing(run, run.known, [])
+  return { state: { phase: 'query', round: roundOf(1), best, holders, isTraced }, isAsking: true }
+}
+
+function again<Value>(_: unknown, state: State<Value>): Turn<State<Value>, Value> {
+  return { state, isAsking: true }
+}
+
+function hear<Value>(
+  _: unknown,
+  { phase, best, holders, isTraced }: State<Value>,
+  round: Round,
+  answer: AbdAnswer<Value>,
+  from: string,
+): State<Value> {
+  if (answer.kind !== 'found') return { phase, round, best, holders, isTraced }
+  const { held } = answer
+  const isLarger = best === undefined || isLargerTag(held.version, best.version)
+  const isHolder = isLarger || isSameTag(held.version, best.version)
+  return {
+    phase,
+    round,
+    best: isLarger ? held : best,
+    holders: isLarger ? [from] : isHolder ? [...holders, from] : holders,
+    isTraced: isTraced || answer.isTraced,
+  }
+}
+
+/** A read quorum has told what it holds, or a write quorum holds what was stored. */
+function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>, Value> {
+  const { phase, round, holders } = state
+  const best = state.best as Versioned<Tag, Value>
+  const { id, write, resumed, system } = run
+  if (phase === 'store') return { state, end: { value: (resumed ?? best).value } }
+  if (write !== undefined) return storing(run, write(best.version), [])
+  if (resumed === undefined) {
+    return storing(run, best, holders, system.writes.suffices(setOf(holders)) ? 'fast path taken' : 'written back')
+  }
+  // A resumed write has no tag of its own to choose: it may be somewhere already, and a second tag would be a second write.
+  if (state.isTraced) {
+    return storing(run, best, holders, `resume found its ${best.version.writer === id ? 'own tag' : 'tag overwritten'}`)
+  }
+  const isLast = round.yes.length + round.no.length === system.members.length
+  return isLast ? { state, end: { reason: noTrace } } : { state }
+}
+
+const noTrace = 'No replica that answered has this write. It may still take effect.'
+
+/** Everyone is to hold this, if those who do already are too few. */
+function storing<Value>(
+  { system, resumed }: Run<Value>,
+  best: Versioned<Tag, Value>,
+  holders: readonly string[],
+  note?: string,
+): Turn<State<Value>, Value> {
+  const state: State<Value> = { phase: 'store', round: roundOf(2, holders), best, holders, isTraced: true }
+  return system.writes.suffices(setOf(holders))
+    ? { state, end: { value: (resumed ?? best).value }, note }
+    : { state, isAsking: true, note }
+}
+
+/** A read has no effect, a write has none before it stores, and a resumed one may have had it before. */
+function isCertain<Value>({ write, resumed }: Run<Value>, { phase }: State<Value>): boolean {
+  return resumed === undefined && (write === undefined || phase !== 'store')
+}

@@ -1,0 +1,131 @@
+/**
+ * CASPaxos: a linearizable register without a log, which any pure function can change.
+ *
+ * Each operation is a proposer. It prepares a ballot, changes the newest value that it finds, and has the result accepted.
+ * Concurrent operations make each other retry. Routing a key to one proposer avoids most conflicts, and is left to the caller.
+ */
+import type { OperationId } from '../../core/base/operation-id'
+import { noBallot } from './ballot'
+import type { CasHint, CasOperation, CasOperationState, CasOptions, CasRun } from './cas-operation'
+import { proposer } from './cas-proposal'
+import type { CasChange, CasState } from './cas-state'
+import { roundOf } from './round'
+import { roundStep } from './rounds'
+
+// Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is `failed` until
+// an accept was sent, and `unknown` afterwards, since another operation may complete it.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman, "Flexible
+// Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once across all retries; and a
+// promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two meets it in phase 1.
+/**
+ * Creates an operation that changes a register with a pure function, linearizably and at most once.
+ *
+ * The register keeps one row per writer, with that writer's last operation and its result.
+ *
+ * Resume an `unknown` operation with the same id and `isResumed`. End the first run before that, or the change can be applied twice
+ * once its row is dropped. After `rowsMax` other writers it stays `unknown`, unless `since` shows that it was not applied.
+ *
+ * If the function throws, the outcome is `failed`, or `unknown` if an earlier attempt may still be accepted.
+ *
+ * @param id Its replica is the writer. A writer must run its operations one at a time, with increasing numbers.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { casChange, majorities, runOperation } from 'meldkit/quorum'
+ * import type { AcceptorAnswer, AcceptorAsk, CasState, RunOptions } from 'meldkit/quorum'
+ *
+ * type Replicas = RunOptions<unknown, AcceptorAsk<CasState<number>>, AcceptorAnswer<CasState<number>>>
+ * const sellOne = (stock = 10) => ({ value: stock - 1, result: true })
+ * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#1' }
+ * const sell = (replicas: Replicas) => runOperation(casChange(operationId('till', 1), sellOne, options), replicas)
+ * ```
+ *
+ * @see docs/quorums.md#compare-and-set
+ */
+export function casChange<Value, Result>(
+  id: OperationId,
+  change: CasChange<Value, Result>,
+  options: CasOptions<Value>,
+): CasOperation<Value, Result> {
+  return operationOf(id, change, options)
+}
+
+// It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is returned.
+// Source: Rystsov (2018), section 2.2: a read is the identity function.
+/**
+ * Creates a linearizable read of a CASPaxos register. It is not recorded in the register, and is never `unknown`.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { casRead, majorities } from 'meldkit/quorum'
+ *
+ * casRead<number>(operationId('till', 2), { system: majorities(['a']), proposer: 'a#2' }).id // => 'till/2'
+ * ```
+ */
+export function casRead<Value>(id: OperationId, options: CasOptions<Value>): CasOperation<Value, Value | undefined> {
+  return operationOf(id, undefined, options)
+}
+
+/**
+ * Has the state accepted that `prepared` makes of what is agreed on: several operations in one round, each with its row. Called for every
+ * attempt; it gives back what it finds if that is not what the operations were made of. Only `ok` tells which of them are done.
+ */
+export function casPrepared<Value>(
+  id: OperationId,
+  prepared: (found: CasState<Value>) => CasState<Value>,
+  options: CasOptions<Value>,
+): CasOperation<Value, Value | undefined> {
+  const all: CasOptions<Value> & Pick<CasRun<Value, never>, 'prepared'> = { ...options, prepared }
+  return operationOf(id, undefined, all)
+}
+
+function operationOf<Value, Result>(
+  id: OperationId,
+  change: CasChange<Value, Result> | undefined,
+  options: CasOptions<Value>,
+): CasOperation<Value, Result> {
+  const run = casRunOf(id, change, options)
+  const rounds = proposer<Value, Result>()
+  return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
+}
+
+/** An operation with what was left out. */
+export function casRunOf<Value, Result>(
+  id: OperationId,
+  change: CasChange<Value, Result> | undefined,
+  options: CasOptions<Value>,
+): CasRun<Value, Result> {
+  return {
+    id,
+    change,
+    since: 0,
+    isResumed: false,
+    rowsMax: 128,
+    isPromising: true,
+    attemptMs: 200,
+    attemptsMax: 12,
+    backOffMs: 10,
+    ...options,
+  }
+}
+
+/** Before it begins. Written out, since spreads of several literals take longer than a whole phase. */
+export function initialOf<Value>(hint: CasHint<Value> | undefined): CasOperationState<Value> {
+  return {
+    phase: 'new',
+    round: roundOf(0),
+    ballot: noBallot,
+    counter: hint?.counter ?? 0,
+    attempts: 0,
+    conflicts: 0,
+    accepted: noBallot,
+    value: undefined,
+    isSent: false,
+    since: Infinity,
+    isHinted: false,
+    result: undefined,
+    version: 0,
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Removes the tombstones of deleted CASPaxos registers.
+ *
+ * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the register,
+ * unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
+ */
+import type { OperationId } from '../../core/base/operation-id'
+import { pairOf, quorumsOf } from '../systems/quorums'
+import type { RegisterAnswer, RegisterAsk } from './acceptors'
+import type { CasOperationState, CasOptions, CasRun } from './cas-operation'
+import { casRunOf, initialOf } from './cas-paxos'
+import { proposer } from './cas-proposal'
+import type { Operation } from './operation'
+import { roundOf } from './round'
+import { type Rounds, roundStep, type Turn } from './rounds'
+
+type State<Value> = CasOperationState<Value>
+
+/** An operation that `casRemove` creates. Its value is true if all members have erased the register. */
+export interface CasRemoval<Value>
+  extends Operation<CasOperationState<Value>, RegisterAsk<Value>, RegisterAnswer<Value>, boolean> {}
+
+// Three round trips to all members. It is `failed` until all have accepted that there is no value, and `unknown` afterwards.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no proposer is asked to drop
+// what it has cached or to count on, as erased registers refuse whatever is not above the tombstone, and say what is. So proposers
+// may come and go, and nobody needs to know them.
+/**
+ * Creates an operation that erases a deleted register from all members. Its value is false, and nothing is lost, if the register has
+ * a value.
+ *
+ * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after `unknown`.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { casRemove, keyedOperation, majorities } from 'meldkit/quorum'
+ *
+ * const options = { system: majorities(['a', 'b', 'c']), proposer: 'a#7' }
+ * keyedOperation(casRemove<number>(operationId('cleaner', 1), options), 'pears').id // => 'cleaner/1'
+ * ```
+ *
+ * @see docs/quorums.md#compare-and-set
+ */
+export function casRemove<Value>(id: OperationId, options: CasOptions<Value>): CasRemoval<Value> {
+  const { members, reads } = options.system
+  const system = pairOf(reads, quorumsOf({ needed: members.length, of: members }))
+  // With the promise of the next ballot, which nobody uses, a late copy of what was accepted does not bring the tombstone back.
+  const run = casRunOf<Value, never>(id, undefined, { ...options, system, isPromising: true })
+  const rounds = remover<Value>()
+  return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
+}
+
+/** What a proposer of a read does, and one round more. */
+function remover<V>(): Rounds<CasRun<V, never>, State<V>, RegisterAsk<V>, RegisterAnswer<V>, boolean> {
+  // Only its last turn has a value, which is never taken.
+  const reader = proposer<V, never>() as unknown as ReturnType<typeof remover<V>>
+  const { ask, quorums, begin, hear, refused, enough, again } = reader
+  return {
+    quorums,
+    begin,
+    hear,
+    ask: (run, state) => (state.phase === 'erase' ? { kind: 'erase', ballot: state.ballot } : ask(run, state)),
+    refused(run, state, answer, from, random) {
+      if (state.phase !== 'erase') return refused?.(run, state, answer, from, random)
+      return answer.kind === 'refused' ? met(state, 'a newer value') : undefined
+    },
+    enough(run, state) {
+      if (state.phase === 'prepare') return enough(run, state)
+      if (state.phase === 'erase') return { state, end: { value: true }, note: 'tombstone erased' }
+      if (state.value?.value !== undefined) return met(state, 'a value')
+      return { state: { ...state, phase: 'erase', attempts: 1, round: roundOf(state.round.call + 1) }, isAsking: true }
+    },
+    again(run, state) {
+      if (state.phase !== 'erase') return again(run, state)
+      if (state.attempts >= run.attemptsMax)
+        return { state, end: { reason: 'Not every member has erased it. Try again.' } }
+      return { state: { ...state, attempts: state.attempts + 1 }, isAsking: true, note: 'erase again' }
+    },
+    isCertain: (_, { phase }) => phase !== 'erase',
+  }
+}
+
+function met<V>(state: State<V>, what: string): Turn<State<V>, boolean> {
+  return { state, end: { value: false }, note: `removal met ${what}` }
+}

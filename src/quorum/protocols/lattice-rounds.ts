@@ -1,0 +1,123 @@
+/** The steps of lattice updates and reads: query all replicas, and check that enough hold the same state. */
+import type { OperationId } from '../../core/base/operation-id'
+import type { QuorumSystem, Quorums } from '../systems/quorums'
+import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
+import type { Operation } from './operation'
+import { type Round, roundOf, setOf } from './round'
+import { type Rounds, roundStep, type Turn } from './rounds'
+
+/** Options of `latticeRead` and `latticeUpdate`. */
+export interface LatticeOptions<Value> {
+  /** The quorum system. Every read quorum must overlap every write quorum. */
+  readonly system: QuorumSystem
+  readonly lattice: JoinOf<Value>
+  /** The time in milliseconds after which requests to silent replicas are resent. Default: 200. */
+  readonly attemptMs?: number
+  /** The maximum number of attempts. Default: 12. */
+  readonly attemptsMax?: number
+  /** The maximum number of rounds of a read. Default: 12. */
+  readonly roundsMax?: number
+}
+
+/** The state of a running `latticeRead` or `latticeUpdate`. */
+export interface LatticeOperationState<Value> {
+  readonly phase: 'new' | 'open' | 'done'
+  readonly round: Round
+  /** The value sent in this round, or `undefined` in the first round of a read. */
+  readonly asked: Value | undefined
+  /** The join of all answers. */
+  readonly found: Value
+  /** The replicas that held exactly `found` in this round. */
+  readonly same: readonly string[]
+  readonly attempts: number
+}
+
+/** An operation that `latticeRead` or `latticeUpdate` creates. */
+export interface LatticeOperation<Value, Answer>
+  extends Operation<LatticeOperationState<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> {}
+
+/** An operation with all that its steps need. */
+export interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
+  readonly id: OperationId
+  /** Undefined for a read. */
+  readonly update: Value | undefined
+}
+
+type State<Value> = LatticeOperationState<Value>
+
+/** The operation of a run. */
+export function latticeOperation<Value, Answer>(run: LatticeRun<Value>): LatticeOperation<Value, Answer> {
+  const rounds: Rounds<LatticeRun<Value>, State<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> = {
+    ...{ ask, quorums, begin, hear, enough, again, isCertain },
+  }
+  const { id, lattice } = run
+  return {
+    id,
+    initial: { phase: 'new', round: roundOf(0), asked: undefined, found: lattice.bottom, same: [], attempts: 0 },
+    step: (state, event) => roundStep(rounds, run, state, event),
+  }
+}
+
+function ask<Value>(_: unknown, { asked }: State<Value>): LatticeAsk<Value> {
+  return asked === undefined ? { kind: 'query' } : { kind: 'store', value: asked }
+}
+
+/** Of two sets that are read and write quorums at once, any two meet. */
+function quorums<V>({ update, system: { reads, writes } }: LatticeRun<V>): Pick<Quorums, 'suffices' | 'isPossible'> {
+  if (update !== undefined) return writes
+  return {
+    suffices: answered => reads.suffices(answered) && writes.suffices(answered),
+    isPossible: failed => reads.isPossible(failed) && writes.isPossible(failed),
+  }
+}
+
+/** A round: all are asked to store what was found, or in a first read what they hold. */
+function asking<V, A>(state: State<V>, asked: V | undefined, attempts: number, note?: string): Turn<State<V>, A> {
+  const round = roundOf(state.round.call + 1)
+  return { state: { ...state, phase: 'open', round, asked, same: [], attempts }, isAsking: true, note }
+}
+
+function begin<V, A>({ update }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
+  return asking(state, update, 1)
+}
+
+function again<V, A>({ attemptsMax }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
+  const { attempts } = state
+  if (attempts >= attemptsMax) return { state, end: { reason: `Too few answers in ${attempts} attempts.` } }
+  return { state: { ...state, attempts: attempts + 1 }, isAsking: true }
+}
+
+function hear<V>(
+  { update, lattice: { join } }: LatticeRun<V>,
+  state: State<V>,
+  round: Round,
+  answer: LatticeAnswer<V>,
+  from: string,
+) {
+  if (update !== undefined) return { ...state, round }
+  const { asked, found } = state
+  const value = answer.kind === 'holds' ? answer.value : (asked as V)
+  const next = join(found, value)
+  // Who has agreed so far did not hold what has just been found.
+  const others = next === found ? state.same : []
+  return { ...state, round, found: next, same: join(value, next) === value ? [...others, from] : others }
+}
+
+function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
+  if (run.update !== undefined) return { state, end: { value: null as A } }
+  const { asked, found, round, same } = state
+  if (quorums(run).suffices(setOf(same))) {
+    return { state, end: { value: found as unknown as A }, note: asked === undefined ? 'read at once' : undefined }
+  }
+  if (round.call < run.roundsMax) return asking(state, found, 1, asked === undefined ? undefined : 'read looks again')
+  return {
+    state,
+    end: { reason: `Concurrent writes interrupted all ${round.call} rounds. Try again.` },
+    note: 'read contended',
+  }
+}
+
+/** A read has no effect; what it stores others have written. */
+function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
+  return update === undefined || phase === 'new'
+}

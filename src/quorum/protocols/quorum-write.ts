@@ -1,0 +1,65 @@
+/** A quorum write: sends a versioned value to all members, and waits for a write quorum. */
+import type { OperationId } from '../../core/base/operation-id'
+import { quorumOperation, storeEverywhere } from './quorum-operation'
+import type { QuorumPlan } from './quorum-plan'
+import type { QuorumOperation } from './quorum-state'
+import type { Versioning } from './versioning'
+
+/** Options of `quorumWrite`. */
+export interface QuorumWriteOptions<V> {
+  readonly id: OperationId
+  /** The key to write. */
+  readonly key: string
+  readonly plan: QuorumPlan
+  readonly join: Versioning<V>
+  /**
+   * The versioned value, or a pure function that computes it from the value of a read quorum.
+   *
+   * To resume a write, pass the value of the first attempt, which is `versioned` in its state.
+   */
+  readonly write: V | ((found: V | undefined) => V)
+}
+
+// One round trip, or two with a query phase. A step is O(members). If quorums overlap, a version from a query phase is newer than
+// every acknowledged write, regardless of clocks. The operation ends as soon as no quorum is possible.
+// Source: Lynch, Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS 1997), for the
+// query phase. We differ: any version that can be joined will do.
+/**
+ * Creates a write that sends a versioned value to all members and waits for a write quorum.
+ *
+ * Versions must be unique, so include the operation id. An outdated version is acknowledged but has no effect. The outcome is
+ * `failed` only if no replica can have the write. After `unknown`, resume with the same id and the same version.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { configuration, majorities, quorumPlan, quorumWrite, runOperation } from 'meldkit/quorum'
+ * import type { QuorumAnswer, QuorumAsk, RunOptions } from 'meldkit/quorum'
+ *
+ * type Replicas = RunOptions<unknown, QuorumAsk<number>, QuorumAnswer<number>>
+ * const plan = quorumPlan({ configuration: configuration(majorities(['a', 'b', 'c'])), deadlineMs: 500 })
+ * const operation = quorumWrite({ id: operationId('app', 1), key: 'score', plan, join: Math.max, write: 7 })
+ * const write = (replicas: Replicas) => runOperation(operation, replicas)
+ * ```
+ *
+ * @see docs/quorums.md#plain-reads-and-writes
+ */
+export function quorumWrite<V>(options: QuorumWriteOptions<V>): QuorumOperation<V, V> {
+  const { id, key, plan, join, write } = options
+  const isMade = typeof write === 'function'
+  return quorumOperation<V, V>({
+    id,
+    key,
+    plan,
+    join,
+    given: isMade ? undefined : write,
+    isRead: false,
+    // Done is only what was stored, so there is something.
+    value: versioned => versioned as V,
+    found: (work, moment) => {
+      work.versioned = isMade ? (write as (found: V | undefined) => V)(work.versioned) : write
+      storeEverywhere(work, options, moment)
+      return 'store'
+    },
+  })
+}

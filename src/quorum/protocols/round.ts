@@ -1,0 +1,43 @@
+/** The answers to one round of requests. They are counted by replica, because the network can duplicate messages. */
+import type { MemberSet } from '../systems/quorums'
+
+/** The answers to one round of requests. */
+export interface Round {
+  readonly call: number
+  readonly yes: readonly string[]
+  /** The replicas that refused or failed. A replica is removed from the list if it later agrees. */
+  readonly no: readonly string[]
+  /** The replicas in `no` that failed and will not answer. The rest may still agree to another request. */
+  readonly lost: readonly string[]
+}
+
+/** A round, perhaps with some that need not be asked. */
+export function roundOf(
+  call: number,
+  yes: readonly string[] = [],
+  no: readonly string[] = [],
+  lost: readonly string[] = [],
+): Round {
+  return { call, yes, no, lost }
+}
+
+/** The round after another has said yes, has refused, or has failed. */
+export function counted({ call, yes, no, lost }: Round, from: string, as: 'yes' | 'refused' | 'failed'): Round {
+  const without = (names: readonly string[]) => (names.length === 0 ? names : names.filter(each => each !== from))
+  if (as === 'yes') return roundOf(call, [...yes, from], without(no), without(lost))
+  return roundOf(call, yes, [...without(no), from], as === 'failed' ? [...lost, from] : without(lost))
+}
+
+/** Some members as a set; they are so few that a list is searched faster than a set is made. */
+export function setOf(ids: readonly string[]): MemberSet {
+  return { has: member => ids.includes(member) }
+}
+
+/**
+ * How long to wait after a conflict: at most `baseMs`, doubled for each conflict up to 16 times, drawn from the event's random
+ * number, so that those who met do not meet again.
+ */
+export function backOffMs(baseMs: number, conflicts: number, random: number): number {
+  const widthMs = baseMs << Math.min(conflicts - 1, 4)
+  return Math.floor((random / 4294967296) * widthMs) + 1
+}

@@ -1,0 +1,83 @@
+/**
+ * Whether every read quorum meets every write quorum, exactly, with two that miss each other when they do not.
+ */
+import { invariant } from '../../core/base/error'
+import { decided, nextMember, type Rest, restKey } from './diagram'
+import { withoutSpare } from './minimal'
+import { pairOf, type QuorumSystem, type Quorums } from './quorums'
+
+// Decided by assigning each member to one quorum or the other: O(n²) partial rules for counts, exponential only for contrived rules.
+/**
+ * Returns true if every read quorum overlaps every write quorum. For counts, that means R + W > N.
+ *
+ * @example
+ * ```ts
+ * import { intersects, weights } from 'meldkit/quorum'
+ *
+ * // 4 + 4 does not exceed 9, but 4 votes always need two of the three members.
+ * intersects(weights([['a', 3], ['b', 3], ['c', 3]], { read: 4, write: 4 })) // => true
+ * ```
+ */
+export function intersects({ reads, writes }: Pick<QuorumSystem, 'reads' | 'writes'>): boolean {
+  return apart(reads.rule, writes.rule, new Set()) === undefined
+}
+
+/**
+ * Returns a minimal read quorum and write quorum that share no member, or `undefined` if all overlap.
+ *
+ * @example
+ * ```ts
+ * import { counts, disjointQuorums } from 'meldkit/quorum'
+ *
+ * disjointQuorums(counts(['ann', 'bob', 'cy'], { read: 1, write: 2 })) // => { read: ['ann'], write: ['bob', 'cy'] }
+ * ```
+ */
+export function disjointQuorums(
+  system: Pick<QuorumSystem, 'reads' | 'writes'>,
+): { readonly read: readonly string[]; readonly write: readonly string[] } | undefined {
+  const { reads, writes } = system
+  const sides = apart(reads.rule, writes.rule, new Set())
+  if (sides === undefined) return undefined
+  return { read: withoutSpare(reads, sides[0]), write: withoutSpare(writes, sides[1]) }
+}
+
+// Source: Howard, Malkhi, Spiegelman, "Flexible Paxos: Quorum Intersection Revisited" (OPODIS 2016).
+/**
+ * Creates a quorum system for Flexible Paxos, after checking that every read quorum overlaps every write quorum.
+ *
+ * CASPaxos and ABD need nothing more. For example, 10 members can use 9 for phase 1 (`reads`) and 2 for phase 2 (`writes`).
+ *
+ * @throws InvariantError `argument` if two quorums do not overlap. The message names them.
+ *
+ * @example
+ * ```ts
+ * import { counts, flexible } from 'meldkit/quorum'
+ *
+ * const five = ['a', 'b', 'c', 'd', 'e']
+ * flexible(counts(five, { read: 4, write: 2 })).writes.suffices(new Set(['a', 'e'])) // => true
+ * flexible(counts(five, { read: 3, write: 2 })) // => throws InvariantError
+ * ```
+ */
+export function flexible({ reads, writes }: { readonly reads: Quorums; readonly writes: Quorums }): QuorumSystem {
+  const missed = disjointQuorums({ reads, writes })
+  invariant(missed === undefined, 'argument', () => {
+    const [read, write] = [missed?.read.join(', '), missed?.write.join(', ')]
+    return `Quorums: expected every read (phase 1) to overlap every write (phase 2), but ${read} and ${write} do not. Use larger quorums.`
+  })
+  return pairOf(reads, writes)
+}
+
+/** Two sets without a common member, which fulfil both. `hopeless` holds what was tried in vain. */
+function apart(read: Rest, write: Rest, hopeless: Set<string>): readonly [string[], string[]] | undefined {
+  if (read === false || write === false) return undefined
+  if (read === true && write === true) return [[], []]
+  const key = `${restKey(read)} ${restKey(write)}`
+  if (hopeless.has(key)) return undefined
+  const member = nextMember(typeof read === 'boolean' ? (write as string) : read)
+  const toReads = apart(decided(read, member, true), decided(write, member, false), hopeless)
+  if (toReads !== undefined) return [[member, ...toReads[0]], toReads[1]]
+  const toWrites = apart(decided(read, member, false), decided(write, member, true), hopeless)
+  if (toWrites !== undefined) return [toWrites[0], [member, ...toWrites[1]]]
+  hopeless.add(key)
+  return undefined
+}

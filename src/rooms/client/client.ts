@@ -1,0 +1,142 @@
+/** Assembles a room client, and keeps its status. */
+
+import { show } from '../../core/base/error'
+import type { Schema } from '../../schema/schema'
+import { soon } from '../../store/platform'
+import { Watchers } from '../../store/watchers'
+import { exclusively, finishSignOuts } from './erase'
+import { addressOf, hostOf, nothing } from './host'
+import { type AnyOptions, checkClientOptions, type RoomClientOptions } from './options'
+import { newPool, type Pool, withClose } from './pool'
+import { newSender } from './sender'
+import { signOut } from './sign-out'
+import { newTab, type Tab } from './tab'
+import type { RoomClient, RoomClientStatus, RoomClientVerbs, RoomPath, UnsentRoom } from './types'
+
+/**
+ * Creates a client for all rooms of one user. It shares their stores, and sends unsent changes in the background.
+ *
+ * @throws InvariantError `argument` if an option or a schema is invalid.
+ *
+ * @example
+ * ```ts
+ * import { eventual, text } from 'meldkit'
+ * import { roomClient } from 'meldkit/rooms/client'
+ * import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+ *
+ * const paths = { notes: { schema: { body: eventual(text()) } } }
+ * const signIn = (user: string) => roomClient({ url: 'wss://app.example', user, storage: indexedDbStorage, paths })
+ * ```
+ *
+ * @see docs/room-client.md
+ */
+export function roomClient<const Schemas extends { readonly [Path in keyof Schemas]: Schema }>(
+  options: RoomClientOptions<Schemas>,
+): RoomClient<Schemas> {
+  const given = options as unknown as AnyOptions
+  checkClientOptions(given)
+  const host = hostOf({ ...given })
+  const watchers = new Watchers(host.onError)
+  let status: RoomClientStatus = { isReady: false, isSignedOut: false, unsent: [] }
+  let isReady = false
+  let isDue = false
+
+  const tab = newTab(host, {
+    changed,
+    regrouped(hasJoined) {
+      if (hasJoined) void catchUp()
+      else sender.recountSoon()
+    },
+    settled: () => pool.settled(),
+    cleared() {
+      const rooms = [...pool.rooms]
+      if (rooms.some(([, room]) => room.unsent().count > 0)) return undefined
+      return rooms.filter(([, room]) => room.isHolder()).map(([key]) => key)
+    },
+    closeRooms() {
+      sender.stop()
+      // At once, so that a page replaces its rooms in the render in which they fail.
+      watchers.tell()
+      return pool.closeAll()
+    },
+  })
+  const pool = newPool(host, tab, changed)
+  const sender = newSender(host, tab, pool)
+
+  function changed(): void {
+    if (isDue) return
+    isDue = true
+    soon(() => {
+      isDue = false
+      sender.send()
+      watchers.tell()
+    })
+  }
+
+  async function catchUp(): Promise<void> {
+    await sender.recount()
+    isReady = true
+    changed()
+  }
+
+  function statusNow(): RoomClientStatus {
+    const isSignedOut = tab.ending === 'signedOut'
+    const now = isSignedOut ? [] : unsentOf(tab, pool)
+    const unsent = JSON.stringify(now) === JSON.stringify(status.unsent) ? status.unsent : now
+    if (unsent !== status.unsent || isSignedOut !== status.isSignedOut || isReady !== status.isReady)
+      status = { isReady, isSignedOut, unsent }
+    return status
+  }
+
+  // A failure is reported when a room is opened, so that creating a client during server rendering is harmless.
+  const started = tab
+    .ready()
+    .then(() => exclusively(host, async () => (tab.ending ? undefined : finishSignOuts(host, 'all'))))
+    .catch(nothing)
+
+  const verbs: RoomClientVerbs = {
+    status: statusNow,
+    subscribeStatus: watchers.watch(statusNow).subscribe,
+    signOut: ({ discard } = {}) => started.then(() => signOut(host, tab, discard === true, sender.recount)),
+    async close() {
+      await tab.end('closed')
+      await started
+    },
+  }
+  const paths = Object.keys(given.paths).map(path => [path, pathOf(pool, path)])
+  return Object.freeze({ ...Object.fromEntries(paths), ...verbs })
+}
+
+/** The holder of a storage knows its count. Any other store may lack the holder's changes, or have newer ones. */
+function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
+  return [...new Set([...snapshot.rooms.keys(), ...rooms.keys()])].sort().flatMap(key => {
+    const room = rooms.get(key)
+    const [own, listed] = [room?.unsent(), room?.isHolder() ? undefined : snapshot.rooms.get(key)]
+    const count = Math.max(own?.count ?? 0, listed?.count ?? 0)
+    return count === 0 ? [] : [{ ...addressOf(key), count, refusal: (own ?? listed)?.refusal }]
+  })
+}
+
+function pathOf(pool: Pool, path: string): RoomPath<Schema> {
+  // A name of another type must fail, and not share the key of its text.
+  const at = (room: unknown) => ({ path, room: typeof room === 'string' ? room : `${typeof room} ${show(room)}` })
+  return Object.freeze({
+    async open(room) {
+      const read = () => pool.read(at(room), 'user')
+      const release = pool.hold(at(room), 'user', nothing)
+      let state = read()
+      if (state.kind === 'failed') state.retry()
+      for (state = read(); state.kind === 'opening'; state = read()) await state.settled
+      if (state.kind === 'open') return withClose(state.store, async () => release())
+      release()
+      throw state.error
+    },
+    watch: room => ({
+      get value() {
+        return pool.read(at(room), 'user')
+      },
+      subscribe: listener => pool.hold(at(room), 'user', listener),
+    }),
+    discard: room => pool.discard(at(room)),
+  } satisfies RoomPath<Schema>)
+}

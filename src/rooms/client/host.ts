@@ -1,0 +1,79 @@
+/** What the parts of a client share: its options, the platform, and the names of its storages, locks and channels. */
+
+import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
+import type { Storage } from '../../store/adapter'
+import { type PageEvent, type PageEvents, pageEvents } from '../../store/persistence/page-events'
+import { type Clock, quietly, reportError, systemClock } from '../../store/platform'
+import { type Locks, platformLocks } from './locks'
+import type { AnyOptions } from './options'
+import type { RoomAddress } from './types'
+
+export interface Host {
+  readonly options: AnyOptions
+  /** The URL-encoded user, so it has no colon. It is empty for a guest. */
+  readonly user: string
+  readonly clock: Clock
+  readonly page: PageEvents
+  readonly locks: Locks
+  readonly onError: (error: unknown) => void
+  /** Undefined on a platform without tabs. */
+  readonly Channel: BroadcastChannelOptions['BroadcastChannel']
+  /** Returns the same storage for the same name. */
+  readonly storage: (name: string) => Storage
+}
+
+export function hostOf(options: AnyOptions): Host {
+  const storages = new Map<string, Storage>()
+  const platform = globalThis as BroadcastChannelOptions
+  return {
+    options,
+    user: encodeURIComponent(options.user ?? ''),
+    clock: options.clock ?? systemClock,
+    page: leavingWhenFrozen(options.page ?? pageEvents()),
+    locks: options.tabs?.locks ?? platformLocks(),
+    onError: quietly(options.onError ?? reportError),
+    Channel: options.tabs?.BroadcastChannel ?? platform.BroadcastChannel,
+    storage(name) {
+      if (!storages.has(name)) storages.set(name, options.storage(name))
+      return storages.get(name) as Storage
+    },
+  }
+}
+
+/** A frozen tab cannot answer a sign-out. So it releases everything, like a page that was left, until it is visible. */
+function leavingWhenFrozen(page: PageEvents): PageEvents {
+  return {
+    subscribe(listener) {
+      let isAway = false
+      const send = (event: PageEvent): void => {
+        if (event === 'hide' || event === 'show') isAway = event === 'hide'
+        listener(event)
+      }
+      return page.subscribe(event => {
+        if (event === 'freeze' && !isAway) send('hide')
+        if ((event === 'visible' || event === 'focus') && isAway) send('show')
+        if (event !== 'show' || isAway) send(event)
+      })
+    },
+  }
+}
+
+/** Identifies a room among those of a user. Neither part has a colon. */
+export const keyOf = ({ path, room }: RoomAddress): string => `${encodeURIComponent(path)}:${room}`
+
+export function addressOf(key: string): RoomAddress {
+  const [path = '', room = ''] = key.split(':')
+  return { path: decodeURIComponent(path), room }
+}
+
+export const listName = (user: string): string => `rooms:${user}`
+export const roomName = (user: string, key: string): string => `${listName(user)}:${key}`
+
+/** The name of the channel between the tabs of one sign-in, and of the lock that they share. */
+export const tabsName = (device: string): string => `meldkit rooms-client ${device}`
+
+/** Returns undefined on a platform without tabs. */
+export const tabsChannel = ({ Channel }: Host, device: string): BroadcastChannelLike | undefined =>
+  Channel && new Channel(tabsName(device))
+
+export const nothing = (): void => {}

@@ -1,0 +1,155 @@
+/** Opens the store of one room, and counts its unsent changes. */
+
+import { broadcastChannel } from '../../adapters/transport/broadcast-channel'
+import { webSocket } from '../../adapters/transport/websocket'
+import { invariant } from '../../core/base/error'
+import { ok } from '../../core/base/outcome'
+import { classes } from '../../node/node-message'
+import { shownOf } from '../../node/outbox/context'
+import { hasDots } from '../../node/outbox/ledger'
+import { countPending, reachesServer } from '../../node/outbox/queries'
+import type { Schema } from '../../schema/schema'
+import type { Storage, Transport } from '../../store/adapter'
+import { features } from '../../store/features'
+import { openWithParts } from '../../store/open'
+import type { OpenStore } from '../../store/open-store'
+import type { StoreOptions } from '../../store/options'
+import type { StoreVerbs } from '../../store/store'
+import { type Host, keyOf, nothing, roomName } from './host'
+import { listedStorage } from './listed-storage'
+import type { PathOptions } from './options'
+import type { Unsent } from './room-list'
+import type { Tab } from './tab'
+import type { RoomAddress } from './types'
+
+export interface OpenRoom {
+  readonly store: StoreVerbs<Schema>
+  readonly unsent: () => Unsent
+  /** Returns true if this tab holds the storage, so that the count includes all that is on disk. */
+  readonly isHolder: () => boolean
+  /** Calls `listener` when the unsent changes, the refusal or the state of the storage change. */
+  readonly subscribe: (listener: () => void) => () => void
+  readonly close: () => Promise<void>
+}
+
+/** Other tabs see a new count after this time. Most changes are sent by then, and cost no write. */
+const reportMs = 500
+/** How long a room waits for its data from the tab that holds the storage. */
+const neighborMs = 1000
+
+/** A store that knows of no server would give up its outbox. */
+const unplugged: Transport = { label: 'no connection', role: 'client', start: async () => async () => {} }
+
+/** Only `use` waits for a storage that another tab holds; the others fail with `locked`. `count` does not connect. */
+export type Purpose = 'use' | 'send' | 'count'
+
+export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpose: Purpose): Promise<OpenRoom> {
+  const device = await tab.ready()
+  const key = keyOf(address)
+  let inside: OpenStore | undefined
+  let refusal = tab.snapshot.rooms.get(key)?.refusal
+
+  function unsentOf(context: OpenStore): Unsent {
+    const state = context.state<{ readonly calls?: unknown }>()
+    const calls = state.calls ? features.calls.get().callerFor(context).countQueued() : 0
+    refusal = Object.values(context.refusals.reasons)[0] ?? (reachesServer(state) ? undefined : refusal)
+    return { count: countPending(state, context.plan) + calls, refusal }
+  }
+
+  const listed = listedStorage(host.storage(roomName(host.user, key)), tab, key, session =>
+    inside?.currentNode().disk.found === session ? unsentOf(inside) : undefined,
+  )
+  const storage: Storage = {
+    label: listed.label,
+    open: whenFree => listed.open(purpose === 'use' || inside ? whenFree : undefined),
+  }
+  const peers = purpose === 'count' ? [unplugged] : peersOf(host, address, device)
+  const { schema, url: _, ...own } = host.options.paths[address.path] as PathOptions<Schema>
+  const replica = `${host.user}:${device}`
+  const options = { ...sharedOptions(host, address, replica), ...own, replica, storage, peers } as StoreOptions
+  const { store, context } = await openWithParts(schema, options)
+  inside = context
+  refuseWhilePaused(context, tab)
+
+  const unsent = (): Unsent => unsentOf(context)
+  const isHolder = (): boolean =>
+    context.supervisor.storage().kind === 'open' && context.currentNode().disk.found !== undefined
+  const { subscribe } = context.watchers.watch(() => JSON.stringify([unsent(), isHolder(), context.refusals.isFinal()]))
+
+  let cancelReport: (() => void) | undefined
+  function report(): void {
+    cancelReport = undefined
+    const [now, known] = [unsent(), tab.snapshot.rooms.get(key)]
+    if (isHolder() && (now.count !== known?.count || now.refusal !== known.refusal)) listed.report().catch(nothing)
+  }
+  function changed(): void {
+    // A tab that has just been closed may have passed on a change.
+    if (tab.pausedFor !== undefined && unsent().count > 0) tab.refuse(tab.pausedFor)
+    cancelReport ??= host.clock.after(reportMs, report, false)
+  }
+  const unsubscribe = subscribe(changed)
+  changed()
+
+  const loaded = ok(undefined)
+  // Offline, no first sync ends.
+  const hasData = (): boolean => classes.some(of => hasDots(shownOf(context.state(), of).seen))
+  const check = () => (isHolder() || context.firstSync().isDone || hasData() ? loaded : undefined)
+  if (context.supervisor.storage().kind === 'waiting')
+    await context.waiters.wait({ check, over: () => loaded, deadline: neighborMs })
+
+  return {
+    store,
+    unsent,
+    isHolder,
+    subscribe,
+    close() {
+      unsubscribe()
+      cancelReport?.()
+      // A sign-out loses unsaved changes on purpose. And what a waiting store still receives is another tab's to save.
+      const isSpare = context.supervisor.storage().kind === 'waiting' && unsent().count === 0
+      if (tab.ending === 'signedOut' || isSpare) Object.assign(context, { onError: nothing })
+      return store.close()
+    },
+  }
+}
+
+/** Wraps the store from outside, so that other stores need no code for this. */
+function refuseWhilePaused(context: OpenStore, tab: Tab): void {
+  const assertWritable = (): void =>
+    invariant(tab.pausedFor === undefined, 'closed', () => {
+      return 'The user is signing out, so this store accepts no changes. Retry if the sign-out fails.'
+    })
+  const [change, take] = [context.change.bind(context), context.take.bind(context)]
+  context.beforeQueuedCall = assertWritable
+  context.change = (...args) => {
+    assertWritable()
+    return change(...args)
+  }
+  context.take = request => {
+    // These come from `import` and `offer`.
+    if (request.kind === 'join' || request.kind === 'offer') assertWritable()
+    take(request)
+  }
+}
+
+function peersOf({ options, Channel }: Host, address: RoomAddress, device: string): readonly Transport[] {
+  const { path, room } = address
+  const trimmed = (url: string): string => url.replace(/\/$/, '')
+  const url = `${trimmed(options.paths[path]?.url ?? `${trimmed(options.url)}/${encodeURIComponent(path)}`)}/${room}`
+  const server = options.transport?.(url, address) ?? webSocket(url)
+  return Channel ? [broadcastChannel(`rooms:${device}:${keyOf(address)}`, options.tabs), server] : [server]
+}
+
+/** The store options that come from the client. A path can replace them. */
+function sharedOptions({ options, clock, page }: Host, address: RoomAddress, replica: string): StoreOptions {
+  const { credentials = '', onError, onRejected, random } = options
+  return {
+    clock,
+    page,
+    credentials:
+      typeof credentials === 'string' ? credentials : ({ refusal }) => credentials({ ...address, replica, refusal }),
+    ...(onError && { onError }),
+    ...(random && { random }),
+    ...(onRejected && { onRejected: rejection => onRejected(rejection, address) }),
+  }
+}

@@ -1,0 +1,214 @@
+/** The open rooms of a tab. Each has one store, which all its users share, and which closes when it is idle. */
+
+import { failed, type Outcome, ok } from '../../core/base/outcome'
+import type { Schema } from '../../schema/schema'
+import { StorageError, type StorageSession } from '../../store/adapter'
+import { propertiesOf } from '../../store/made-when-read'
+import { messageOf } from '../../store/persistence/disk'
+import type { Store } from '../../store/store'
+import { checkRoomName } from '../names'
+import { type Host, keyOf, nothing, roomName } from './host'
+import { listedStorage } from './listed-storage'
+import { type OpenRoom, openRoom } from './open-room'
+import { clear } from './records'
+import { endError, type Tab } from './tab'
+import type { RoomAddress, RoomState } from './types'
+
+type State = RoomState<Schema>
+
+/** The application, or the background sender. */
+type Role = 'user' | 'sender'
+
+interface Slot {
+  readonly address: RoomAddress
+  readonly holders: Set<{ readonly role: Role; readonly listener: (state: State) => void }>
+  state: State
+  /** False while only the sender has had it. It then closes without an idle time. */
+  isUsed: boolean
+  cancelTimer: () => void
+}
+
+export interface Pool {
+  /** The rooms with a store, by key. One that is closing stays until the list has its count. */
+  readonly rooms: ReadonlyMap<string, OpenRoom>
+  /** Returns true if the room is opening or open. */
+  readonly has: (key: string) => boolean
+  /** Returns the state of a room, and starts to open it if necessary. */
+  readonly read: (address: RoomAddress, role: Role) => State
+  /** Keeps a room open until the returned function is called. */
+  readonly hold: (address: RoomAddress, role: Role, listener: (state: State) => void) => () => void
+  /** Writes the true count of a room to the list. Rejects with `locked` if another tab has the room open. */
+  readonly recount: (address: RoomAddress) => Promise<void>
+  readonly discard: (address: RoomAddress) => Promise<Outcome<undefined>>
+  /** Resolves when no room is opening or closing. */
+  readonly settled: () => Promise<void>
+  readonly closeAll: () => Promise<void>
+}
+
+const idleMs = 30_000
+/** React renders several times before it shows an error. A later render, as after a click on "Retry", opens again. */
+const failureMs = 1000
+
+/** Returns a copy of a store with another `close`. */
+export const withClose = (store: object, close: () => Promise<void>): Store<Schema> =>
+  Object.freeze(
+    Object.defineProperties({}, { ...propertiesOf(store), close: { enumerable: true, value: close } }),
+  ) as Store<Schema>
+
+export const isLocked = (error: unknown): boolean => error instanceof StorageError && error.code === 'locked'
+
+/** @param changed is called when a room has opened or closed, or its count has changed. */
+export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
+  const slots = new Map<string, Slot>()
+  const rooms = new Map<string, OpenRoom>()
+  /** The last work on each room's storage. Otherwise a store would wait for its own tab, and start empty. */
+  const busy = new Map<string, Promise<void>>()
+  let ended: State | undefined
+
+  function inTurn<T>(key: string, work: () => Promise<T>): Promise<T> {
+    const done = (busy.get(key) ?? Promise.resolve()).then(work)
+    const forget = (): void => void (busy.get(key) === last && busy.delete(key))
+    const last = done.then(forget, forget)
+    busy.set(key, last)
+    return done
+  }
+
+  function setState(slot: Slot, state: State): void {
+    slot.state = state
+    for (const holder of [...slot.holders]) {
+      try {
+        if (slot.holders.has(holder)) holder.listener(slot.state)
+      } catch (error) {
+        host.onError(error)
+      }
+    }
+    expireLater(slot)
+  }
+
+  function opening(address: RoomAddress, slotNow: () => Slot): State {
+    const key = keyOf(address)
+    const settled = inTurn(key, async () => {
+      const slot = slotNow()
+      const isCurrent = (): boolean => slots.get(key) === slot
+      try {
+        checkRoomName(address.room)
+        const room = await openRoom(host, tab, address, slot.isUsed ? 'use' : 'send').catch(error => {
+          if (isLocked(error) && slot.isUsed) return openRoom(host, tab, address, 'use')
+          throw error
+        })
+        rooms.set(key, room)
+        room.subscribe(changed)
+        // Only the pool closes the shared store.
+        if (isCurrent()) setState(slot, { kind: 'open', store: withClose(room.store, async () => {}) })
+        changed()
+      } catch (error) {
+        const retry = (): void => {
+          if (isCurrent() && slot.state.kind === 'failed') setState(slot, opening(address, slotNow))
+        }
+        if (isCurrent()) setState(slot, { kind: 'failed', error, retry })
+      }
+    })
+    return { kind: 'opening', settled }
+  }
+
+  function slotOf(address: RoomAddress, role: Role): Slot {
+    const key = keyOf(address)
+    const slot: Slot = slots.get(key) ?? {
+      address,
+      holders: new Set(),
+      state: opening(address, () => slot),
+      isUsed: false,
+      cancelTimer: nothing,
+    }
+    slots.set(key, slot)
+    slot.isUsed ||= role === 'user'
+    return slot
+  }
+
+  function expireLater(slot: Slot): void {
+    const key = keyOf(slot.address)
+    slot.cancelTimer()
+    if (slot.holders.size > 0 || slot.state.kind === 'opening' || slots.get(key) !== slot) return
+    const expire = (): void => {
+      const room = rooms.get(key)
+      // These changes may exist only in memory.
+      if (room !== undefined && !room.isHolder() && room.unsent().count > 0) expireLater(slot)
+      else close(key)
+    }
+    if (!slot.isUsed) close(key)
+    else slot.cancelTimer = host.clock.after(slot.state.kind === 'open' ? idleMs : failureMs, expire, false)
+  }
+
+  function close(key: string): void {
+    slots.get(key)?.cancelTimer()
+    slots.delete(key)
+    // At once, so that the store accepts no more changes.
+    const closing = rooms.get(key)?.close()
+    inTurn(key, async () => {
+      await closing
+      await rooms.get(key)?.close()
+      rooms.delete(key)
+      changed()
+    }).catch(host.onError)
+  }
+
+  async function settled(): Promise<void> {
+    while (busy.size > 0) await Promise.all(busy.values())
+  }
+
+  async function empty(key: string): Promise<void> {
+    let isEmpty = false
+    const unsent = () => (isEmpty ? { count: 0 } : undefined)
+    const storage = listedStorage(host.storage(roomName(host.user, key)), tab, key, unsent)
+    const session = (await storage.open()) as StorageSession
+    try {
+      await clear(session)
+      isEmpty = true
+    } finally {
+      await session.close()
+    }
+  }
+
+  return {
+    rooms,
+    has: key => slots.has(key) && slots.get(key)?.state.kind !== 'failed',
+    read: (address, role) => ended ?? slotOf(address, role).state,
+    hold(address, role, listener) {
+      if (ended) return nothing
+      const [slot, holder] = [slotOf(address, role), { role, listener }]
+      slot.holders.add(holder)
+      slot.cancelTimer()
+      return () => void (slot.holders.delete(holder) && expireLater(slot))
+    },
+    recount: address =>
+      inTurn(keyOf(address), async () => {
+        if (rooms.has(keyOf(address))) return
+        await (await openRoom(host, tab, address, 'count')).close()
+      }),
+    async discard(address) {
+      checkRoomName(address.room)
+      const key = keyOf(address)
+      const inUse = failed(`The room ${address.path}/${address.room} is in use. Leave it in all tabs, and try again.`)
+      const slot = slots.get(key)
+      if ([...(slot?.holders ?? [])].some(({ role }) => role === 'user')) return inUse
+      close(key)
+      const emptied = inTurn(key, () => empty(key))
+      // The sender lets go, as it does for a room that another tab holds.
+      if (slot) setState(slot, { kind: 'failed', error: new StorageError('locked', inUse.reason), retry: nothing })
+      return emptied.then(
+        () => ok(undefined),
+        error => (isLocked(error) ? inUse : failed(messageOf(error))),
+      )
+    },
+    settled,
+    closeAll() {
+      const state: State = { kind: 'failed', error: endError(tab), retry: nothing }
+      ended = state
+      for (const [key, slot] of [...slots]) {
+        close(key)
+        setState(slot, state)
+      }
+      return settled()
+    },
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * The list of a user's rooms on this device. It is a storage with one record per room, and a head.
+ *
+ * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before
+ * anything is written to it, so no crash hides an unsent change. Only the holder of a room's storage changes its record.
+ */
+
+import { newName } from '../../store/persistence/own-name'
+import { systemRandom } from '../../store/platform'
+import { type Host, listName } from './host'
+import { type Records, transact } from './records'
+
+export interface Head {
+  /** A random name that lasts from the first client of a user until the sign-out. */
+  readonly device: string
+  /** Counts the writes, so that a tab can ignore an outdated snapshot. */
+  readonly revision: number
+  /** True from the decision to sign out until the list is deleted. */
+  readonly isSignedOut?: boolean
+}
+
+export interface Unsent {
+  readonly count: number
+  readonly refusal?: string | undefined
+}
+
+export interface Listed extends Unsent {
+  /** True while a tab holds the storage, and after that tab has crashed or was left. `count` may then be outdated. */
+  readonly isOpen: boolean
+  /** The attempt to sign out for which the holder has confirmed that nothing is unsent. */
+  readonly clearedFor?: string | undefined
+}
+
+/** The rooms that are open or have unsent changes, by key. */
+export interface Snapshot {
+  readonly revision: number
+  readonly rooms: ReadonlyMap<string, Listed>
+}
+
+/** The key of a room always has a colon. */
+const headKey = 'head'
+
+export const headIn = (records: Records): Head | null | undefined => records.get(headKey) as Head | null | undefined
+
+/** A room with a damaged record counts as open, so its storage is checked. */
+export function roomsIn(records: Records): Map<string, Listed> {
+  const rooms = [...records].filter(([key]) => key !== headKey)
+  return new Map(rooms.map(([key, listed]) => [key, (listed as Listed | null) ?? { count: 0, isOpen: true }]))
+}
+
+export const needsCare = ({ isOpen, count }: Listed): boolean => isOpen || count > 0
+
+/** The list, as an edit sees it. */
+export interface Draft {
+  readonly rooms: Map<string, Listed>
+  isSignedOut: boolean
+}
+
+export interface Edited {
+  readonly device: string
+  readonly snapshot: Snapshot
+  readonly isChanged: boolean
+}
+
+/**
+ * Edits the list of the sign-in `device`. Without a device, it joins the current sign-in or starts one.
+ *
+ * Resolves to undefined, without calling `edit`, if that sign-in has ended.
+ */
+export function editList(
+  host: Host,
+  device: string | undefined,
+  edit: (draft: Draft) => void,
+): Promise<Edited | undefined> {
+  return transact(host.storage(listName(host.user)), records => {
+    const stored = headIn(records)
+    const isEnded = stored !== null && device !== undefined && stored?.device !== device
+    if (isEnded || stored?.isSignedOut) return undefined
+    // The time exceeds every revision of a damaged head.
+    let head: Head = stored ?? {
+      device: device ?? newName(host.options.random ?? systemRandom()),
+      revision: host.clock.wallMs(),
+    }
+    const before = roomsIn(records)
+    const draft: Draft = { rooms: new Map(before), isSignedOut: false }
+    edit(draft)
+    const changed = [...draft.rooms].filter(
+      ([key, now]) => now !== before.get(key) && JSON.stringify(now) !== JSON.stringify(before.get(key)),
+    )
+    for (const [key, listed] of changed) records.set(key, listed)
+    const isChanged = changed.length > 0 || draft.isSignedOut || !stored
+    if (isChanged) {
+      head = { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut }
+      records.set(headKey, head)
+    }
+    const rooms = new Map([...draft.rooms].filter(([, listed]) => needsCare(listed)))
+    return { device: head.device, snapshot: { revision: head.revision, rooms }, isChanged }
+  })
+}

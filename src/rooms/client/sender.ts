@@ -1,0 +1,154 @@
+/** Sends the unsent changes of closed rooms in the background, a few rooms at a time. */
+
+import type { Schema } from '../../schema/schema'
+import { addressOf, type Host, nothing } from './host'
+import { isLocked, type Pool } from './pool'
+import type { Tab } from './tab'
+import type { RoomState } from './types'
+
+export interface Sender {
+  /** Starts on the rooms that are due, as far as there is space. */
+  readonly send: () => void
+  /** Counts the changes in rooms that are marked as open, but that no tab holds. */
+  readonly recount: () => Promise<void>
+  /** Does that soon, after a tab that is only reloading has taken its rooms back. */
+  readonly recountSoon: () => void
+  readonly stop: () => void
+}
+
+const roomsMax = 3
+/** A room that is refused makes way for a waiting one after one tick, and one that only makes no progress after six. */
+const tickMs = 5000
+const stalledTicksMax = 6
+/** A room that is refused for good, or that does not open, is tried again after this time. */
+const restMs = 300_000
+/** A crashed tab sends no message, so its rooms are found by looking. */
+const recountMs = 30_000
+const reloadMs = 1000
+
+export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
+  const { clock } = host
+  /** The function that ends each running turn. */
+  const running = new Map<string, (restMs: number) => void>()
+  /** The function that cancels each room's rest. */
+  const resting = new Map<string, () => void>()
+  /** The rooms that have had a turn, the latest last. */
+  const served = new Set<string>()
+  const reported = new Set<string>()
+  let cancelRecount = nothing
+
+  const isStopped = (): boolean => tab.ending !== undefined || tab.isAway
+
+  const unsubscribe = host.page.subscribe(event => {
+    if (event !== 'online') return
+    wakeAll()
+    send()
+  })
+
+  function wakeAll(): void {
+    for (const cancel of resting.values()) cancel()
+    resting.clear()
+  }
+
+  /** A path that this program lacks is left to one that has it. */
+  function listed(isOpen: boolean): string[] {
+    const isKnown = (key: string): boolean => Object.hasOwn(host.options.paths, addressOf(key).path)
+    const rooms = [...tab.snapshot.rooms].filter(([, room]) => room.isOpen === isOpen)
+    return rooms.map(([key]) => key).filter(isKnown)
+  }
+
+  function due(): string[] {
+    const order = [...served]
+    return listed(false)
+      .filter(key => !pool.has(key) && !running.has(key) && !resting.has(key))
+      .sort((a, b) => order.indexOf(a) - order.indexOf(b))
+  }
+
+  function send(): void {
+    const closing = [...pool.rooms.keys()].filter(key => !pool.has(key))
+    const [next] = isStopped() || running.size + closing.length >= roomsMax ? [] : due()
+    if (next === undefined) return
+    takeTurn(next)
+    send()
+  }
+
+  /** The same error would recur with each attempt. */
+  function reportOnce(key: string, error: unknown): void {
+    if (isLocked(error) || tab.ending || reported.has(key)) return
+    reported.add(key)
+    host.onError(error)
+  }
+
+  /** Offline, the room stays open unless others wait, so its transport decides when to reconnect. */
+  function takeTurn(key: string): void {
+    const address = addressOf(key)
+    let [cancelTick, unfollow] = [nothing, nothing]
+    const release = pool.hold(address, 'sender', follow)
+
+    function finish(ms: number): void {
+      if (running.get(key) !== finish) return
+      running.delete(key)
+      served.delete(key)
+      served.add(key)
+      cancelTick()
+      unfollow()
+      const wake = (): void => {
+        resting.delete(key)
+        send()
+      }
+      if (!tab.ending) resting.set(key, clock.after(ms, wake, false))
+      release()
+      send()
+    }
+
+    function follow(state: RoomState<Schema>): void {
+      if (state.kind === 'failed') {
+        reportOnce(key, state.error)
+        finish(isLocked(state.error) ? tickMs : restMs)
+      }
+      const room = state.kind === 'open' ? pool.rooms.get(key) : undefined
+      if (room === undefined) return
+      let [last, stalledTicks] = [room.unsent().count, 0]
+      const look = (): void => {
+        if (room.unsent().count === 0 || !room.isHolder()) finish(tickMs)
+        else if (room.store.status().isRefusedForGood) finish(restMs)
+      }
+      const tick = (): void => {
+        const { count, refusal } = room.unsent()
+        stalledTicks = count < last ? 0 : stalledTicks + 1
+        last = count
+        const isStuck = stalledTicks >= (refusal === undefined ? stalledTicksMax : 1)
+        if (isStuck && due().length > 0) finish(tickMs)
+        else cancelTick = clock.after(tickMs, tick, false)
+      }
+      cancelTick = clock.after(tickMs, tick, false)
+      unfollow = room.subscribe(look)
+      look()
+    }
+
+    running.set(key, finish)
+    follow(pool.read(address, 'sender'))
+  }
+
+  function recountAfter(ms: number): void {
+    cancelRecount()
+    if (!tab.ending) cancelRecount = clock.after(ms, recount, false)
+  }
+
+  async function recount(): Promise<void> {
+    recountAfter(recountMs)
+    for (const key of listed(true))
+      if (!isStopped()) await pool.recount(addressOf(key)).catch(error => reportOnce(key, error))
+  }
+
+  return {
+    send,
+    recount,
+    recountSoon: () => recountAfter(reloadMs),
+    stop() {
+      unsubscribe()
+      cancelRecount()
+      wakeAll()
+    },
+  }
+}

@@ -1,0 +1,83 @@
+/** The types of a room client, which the framework bindings share. */
+
+import type { Outcome } from '../../core/base/outcome'
+import type { Store } from '../../store/store'
+
+/**
+ * The result of `roomClient`: one `RoomPath` per path, and the methods of `RoomClientVerbs`.
+ *
+ * @see docs/room-client.md
+ */
+export type RoomClient<Schemas> = RoomClientVerbs & { readonly [Path in keyof Schemas]: RoomPath<Schemas[Path]> }
+
+/** The methods that cover all rooms of a client. */
+export interface RoomClientVerbs {
+  /** Returns the current status. It keeps its identity until something changes. */
+  readonly status: () => RoomClientStatus
+  /** Calls `listener` when the status changes. Returns an unsubscribe function. */
+  readonly subscribeStatus: (listener: (status: RoomClientStatus) => void) => () => void
+  /**
+   * Closes the user's stores in all tabs and deletes their data. Resolves to `failed` while changes are unsent.
+   *
+   * @see docs/room-client.md#sign-out
+   */
+  readonly signOut: (options?: SignOutOptions) => Promise<Outcome<undefined>>
+  /** Closes the stores of this client and stops sending. The data stays for the next client. */
+  readonly close: () => Promise<void>
+}
+
+/** Options of `signOut`. */
+export interface SignOutOptions {
+  /** True to sign out even if unsent changes are lost. Default: false. */
+  readonly discard?: boolean
+}
+
+/** The rooms of one server path, which have the schema `S`. */
+export interface RoomPath<S> {
+  /** Resolves to the shared store of a room. It stays open until 30 s after its last user has called `close`. */
+  readonly open: (room: string) => Promise<Store<S>>
+  /** Returns the state of a room as a live value. The framework bindings use it. */
+  readonly watch: (room: string) => WatchedRoom<S>
+  /** Deletes this device's copy of a room, with its unsent changes. Resolves to `failed` while a tab uses the room. */
+  readonly discard: (room: string) => Promise<Outcome<undefined>>
+}
+
+/** A room as a live value. Reading it opens the room, and a subscription keeps the room open. */
+export interface WatchedRoom<S> {
+  /** The current state. It keeps its identity until it changes. */
+  readonly value: RoomState<S>
+  /** Calls `listener` when the state changes. Returns an unsubscribe function. */
+  readonly subscribe: (listener: (state: RoomState<S>) => void) => () => void
+}
+
+/** The state of a room: `opening` until `settled` resolves, then `open` with a `store`, or `failed`. */
+export type RoomState<S> =
+  | { readonly kind: 'opening'; readonly store?: undefined; readonly settled: Promise<void> }
+  | { readonly kind: 'open'; readonly store: Store<S> }
+  | { readonly kind: 'failed'; readonly store?: undefined; readonly error: unknown; readonly retry: () => void }
+
+/** Identifies a room of a client. */
+export interface RoomAddress {
+  /** The key in `paths`. */
+  readonly path: string
+  /** The name of the room. */
+  readonly room: string
+}
+
+/** A room with changes that its server lacks. */
+export interface UnsentRoom extends RoomAddress {
+  /** The number of pending changes and queued calls. */
+  readonly count: number
+  /** The reason why the last connection was refused, if it was. */
+  readonly refusal: string | undefined
+}
+
+/** The state of a client, over all rooms and tabs. */
+export interface RoomClientStatus {
+  /** True once `unsent` includes the changes from before the page was loaded. */
+  readonly isReady: boolean
+  /** True once any tab has signed the user out. The client then opens no more rooms. */
+  readonly isSignedOut: boolean
+  /** The rooms with unsent changes, open or closed. The array keeps its identity until it changes. */
+  readonly unsent: readonly UnsentRoom[]
+}

@@ -1,0 +1,76 @@
+/** Follows the calls of an application's asynchronous functions, such as `authorize`, so a test can wait for them. */
+
+import { isPlainObject } from '../../codec/value'
+import type { Storage } from '../../store/adapter'
+import { realMs, realTurn } from './time'
+
+/** The calls that are running. */
+export interface HookCalls {
+  /** Returns a copy of options, in which the functions, feeds and storages are followed. */
+  readonly follow: <Options extends object>(options: Options) => Options
+  /** Resolves when no call is running and the stores have nothing to do. Rejects if a call does not end. */
+  readonly idle: () => Promise<void>
+}
+
+/** Test runners give up after five seconds, without naming a cause. */
+const patienceMs = 4000
+
+const hooks = ['exists', 'authorize', 'credentials', 'load', 'save', 'onOpen', 'onChange', 'onClose']
+
+type Hook = (...args: unknown[]) => unknown
+
+export function hookCalls(): HookCalls {
+  const running = new Set<{ readonly name: string }>()
+
+  function followed<Given>(name: string, hook: Given, self?: object): Given {
+    if (typeof hook !== 'function') return hook
+    return ((...args: unknown[]) => {
+      const result = (hook as Hook).apply(self, args) as PromiseLike<unknown> | undefined
+      if (typeof result?.then !== 'function') return result
+      const call = { name }
+      running.add(call)
+      // A query builder runs again for each call of its `then`.
+      return Promise.resolve(result).finally(() => running.delete(call))
+    }) as Given
+  }
+
+  /** An instance of a class cannot be copied, so it is not followed. */
+  function methods<Given>(name: string, given: Given): Given {
+    if (typeof given !== 'object' || given === null || !isPlainObject(given)) return given
+    const entries = Object.entries(given).map(([key, each]) => [key, followed(`${name}.${key}`, each, given)])
+    return Object.fromEntries(entries)
+  }
+
+  /** A `memoryStorage` takes no time, unless the test holds its writes on purpose. */
+  function storage(given: Storage): Storage {
+    if (typeof given?.open !== 'function' || 'hold' in given) return given
+    const open: Storage['open'] = async whenFree =>
+      methods('storage', await given.open(whenFree && (session => whenFree(methods('storage', session)))))
+    return { label: given.label, open: followed('storage.open', open) }
+  }
+
+  function option(name: string, given: unknown): unknown {
+    if (name === 'storage')
+      return typeof given === 'function' ? (room: string) => storage(given(room)) : storage(given as Storage)
+    if (name === 'feeds' && given)
+      return Object.fromEntries(Object.entries(given).map(([key, feed]) => [key, methods(`feeds.${key}`, feed)]))
+    return hooks.includes(name) ? followed(name, given) : given
+  }
+
+  return {
+    follow: options =>
+      Object.fromEntries(Object.entries(options).map(([name, given]) => [name, option(name, given)])) as never,
+    async idle() {
+      const sinceMs = realMs()
+      for (await realTurn(); running.size > 0; await realTurn()) {
+        if (realMs() - sinceMs < patienceMs) continue
+        const names = [...new Set(Array.from(running, ({ name }) => name))].join(' and ')
+        running.clear()
+        throw new Error(
+          `testRooms: ${names} did not finish within ${patienceMs / 1000} s. ` +
+            'If it waits for a fake timer or for the test, end that wait before you await this call.',
+        )
+      }
+    },
+  }
+}

@@ -1,0 +1,222 @@
+/** Assembles a rooms server, its clients, a network and a clock for one test. */
+
+import { inspect } from 'node:util'
+import { type MemoryStorage, memoryStorage } from '../../adapters/storage/memory'
+import { duration } from '../../core/base/duration'
+import { invariant, kindOf } from '../../core/base/error'
+import { runtimes } from '../../guarantees/runtimes'
+import type { Schema } from '../../schema/schema'
+import { serverTime } from '../../store/access/token'
+import type { Transport } from '../../store/adapter'
+import type { CheckedSchema } from '../../store/checked-schema'
+import { features } from '../../store/features'
+import { open } from '../../store/open'
+import { type Clock, logWarning } from '../../store/platform'
+import type { Store } from '../../store/store'
+import { everyType } from '../../store/versions'
+import { checkRoomsOptions } from '../check-options'
+import type { RoomServerOptions } from '../options'
+import { serve } from '../rooms'
+import type { ManagedRoomServer } from '../server'
+import type { TestClientOptions, TestRooms } from './app'
+import { hookCalls } from './hook-calls'
+import { testNetwork } from './network'
+import { testTime } from './time'
+
+/**
+ * Starts a rooms server for a test, with clients, a network to cut and a clock to advance. It needs no port.
+ *
+ * @param options The options of `rooms`, except `engine` and `clock`. It ignores `port` and other socket options.
+ * @throws InvariantError `argument` if an option or the schema is invalid.
+ *
+ * @example
+ * ```ts
+ * import { eventual, pnCounter } from 'meldkit'
+ * import { testRooms } from 'meldkit/testing'
+ *
+ * const app = await testRooms({ likes: eventual(pnCounter()) })
+ * const [ann, bob] = [await app.client('jazz'), await app.client('jazz')]
+ * await app.offline(ann)
+ * ann.likes.change(likes => likes.increment())
+ * await app.online(ann)
+ * bob.likes.value // => 1
+ * await app.close()
+ * ```
+ *
+ * @see docs/testing.md
+ */
+export async function testRooms<const S, User = unknown>(
+  schema: CheckedSchema<S>,
+  options: Omit<RoomServerOptions<NoInfer<S>, User>, 'engine' | 'clock'> = {},
+): Promise<TestRooms<S>> {
+  const given = options as RoomServerOptions
+  checkRoomsOptions(given)
+  check(!given.engine, 'an engine needs real sockets. Omit it: the rooms are kept in memory, also across restart().')
+  check(!given.clock, 'the server runs on app.clock. Omit the option clock, and call app.advance().')
+  // An import takes real time, which no test could wait for.
+  const code = [everyType, ...Object.values(features), ...Object.values(runtimes).map(({ code }) => code)]
+  await Promise.all(code.map(each => each.load()))
+  return start(schema, given)
+}
+
+const isObject = (given: unknown): boolean => typeof given === 'object' && given !== null
+const check = (fact: boolean, message: string): void => invariant(fact, 'argument', () => `testRooms: ${message}`)
+
+/**
+ * No connection here dies unnoticed, and pings would take most of the time of `advance`. Large input is read without
+ * a pause, which `settle` would take for its end.
+ */
+const connections = { keepAliveMs: 86_400_000, turnBytesMax: Number.MAX_SAFE_INTEGER }
+/** `settle` gives up after so many timers. */
+const roundsMax = 10_000
+
+/** What a client is opened with again. */
+interface Client<S> {
+  readonly transport: Transport
+  readonly options: TestClientOptions<S>
+}
+
+async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Promise<TestRooms<S>> {
+  const errors: unknown[] = []
+  const clients = new Map<Store<S>, Client<S>>()
+  const [time, hooks] = [testTime(onError), hookCalls()]
+  const { clock } = time
+  const network = testNetwork(time)
+  const serverOptions = hooks.follow(withDefaults(given, clock, onError))
+  let closing: Promise<void> | undefined
+  let isClosed = false
+
+  /** It also logs the error, since a test that waits for a result never reaches the next `settle`. */
+  function onError(error: unknown): void {
+    if (isClosed) return void Promise.reject(error)
+    logWarning(`testRooms: ${inspect(error)}`)
+    errors.push(error)
+  }
+
+  function throwErrors(): void {
+    const all = errors.splice(0)
+    if (all.length > 0) throw new Set(all.map(String)).size > 1 ? new AggregateError(all, all.join('\n')) : all[0]
+  }
+
+  async function settle(): Promise<void> {
+    time.touch()
+    for (let rounds = 0; ; rounds++) {
+      await hooks.idle()
+      throwErrors()
+      if (!time.hurry()) return
+      check(rounds < roundsMax, 'the stores never become idle. Does a listener or a hook answer each change with one?')
+    }
+  }
+
+  /** Returns a method that refuses to run after `close`, and settles at its end. */
+  const method =
+    <Args extends unknown[], Result>(run: (...args: Args) => Result) =>
+    async (...args: Args): Promise<Awaited<Result>> => {
+      check(closing === undefined, 'this app is closed. Call testRooms() for a new one.')
+      const result = await run(...args)
+      await settle()
+      return result
+    }
+
+  const listen = (): Promise<ManagedRoomServer<S>> =>
+    serve(schema as Schema, serverOptions, { openEntrance: async (_, lobby) => network.listen(lobby) })
+
+  async function openClient(client: Client<S>): Promise<Store<S>> {
+    const store = await open<S>(schema, client.options)
+    clients.set(store, client)
+    return store
+  }
+
+  function clientOf(store: unknown): Client<S> {
+    const client = clients.get(store as Store<S>)
+    check(client !== undefined, `expected the latest store from app.client() or app.reload(), got ${kindOf(store)}.`)
+    return client as Client<S>
+  }
+
+  const setOnline = (isOnline: boolean) =>
+    method((client?: Store<S> | Transport) =>
+      network.setOnline(isOnline, client === undefined || network.has(client) ? client : clientOf(client).transport),
+    )
+
+  async function close(): Promise<void> {
+    try {
+      await Promise.all(Array.from(clients.keys(), store => store.close()))
+      await server.close()
+      await hooks.idle()
+    } finally {
+      time.stop()
+      isClosed = true
+    }
+    throwErrors()
+  }
+
+  let server = await listen().catch(error => {
+    time.stop()
+    throw error
+  })
+  const closeOnce = (): Promise<void> => {
+    if (closing) return closing.catch(() => {})
+    closing = close()
+    return closing
+  }
+  return {
+    get server() {
+      return server
+    },
+    clock,
+    transport: network.transport,
+    client: method((room, given = {}) => {
+      check(isObject(given), `expected options such as { credentials: "ann" }, got ${kindOf(given)}.`)
+      const { headers, peers = [], storage = memoryStorage(), ...options } = given
+      const transport = network.transport(room, headers)
+      const own = { storage, peers: [transport, ...peers], connections: { ...connections, ...options.connections } }
+      const all = { ...options, ...own, clock: options.clock ?? clock, onError: options.onError ?? onError }
+      return openClient({ transport, options: hooks.follow(all) })
+    }),
+    offline: setOnline(false),
+    online: setOnline(true),
+    reload: method(async store => {
+      const client = clientOf(store)
+      clients.delete(store)
+      await store.close()
+      return openClient(client)
+    }),
+    restart: method(async () => {
+      await server.close()
+      server = await listen()
+      network.dialAll()
+    }),
+    advance: method(async length => {
+      let leftMs = duration(length)
+      await settle()
+      time.touch()
+      for (let ms = time.skip(leftMs); ms !== undefined; ms = time.skip(leftMs)) {
+        leftMs -= ms
+        await hooks.idle()
+        throwErrors()
+      }
+    }),
+    settle: method(() => {}),
+    close: closeOnce,
+    [Symbol.asyncDispose]: closeOnce,
+  }
+}
+
+/** Adds the clock, and a storage that outlasts the server. `checkToken` gets the time of that clock. */
+function withDefaults(given: RoomServerOptions, clock: Clock, onError: (error: unknown) => void): RoomServerOptions {
+  const { authorize } = given
+  const disks = new Map<string, MemoryStorage>()
+  const inMemory: RoomServerOptions = {
+    storage: room => disks.set(room, disks.get(room) ?? memoryStorage(room)).get(room) as MemoryStorage,
+    list: () => [...disks].flatMap(([room, disk]) => (disk.records().size > 0 ? room : [])),
+  }
+  const timed = <Request extends object>(request: Request) => ({ ...request, [serverTime]: clock.wallMs() })
+  return {
+    ...given,
+    ...(!given.storage && !given.save && inMemory),
+    ...(authorize && { authorize: request => authorize(timed(request)) }),
+    clock,
+    onError: given.onError ?? onError,
+    connections: { ...connections, ...given.connections },
+  }
+}

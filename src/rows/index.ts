@@ -1,9 +1,0 @@
-/**
- * Writes whole rows of a map, and orders them by a rank.
- *
- * @packageDocumentation
- */
-
-export type { Storable } from '../core/codec/value'
-export { rankBetween } from './rank-between'
-export { setRow } from './set-row'

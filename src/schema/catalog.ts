@@ -1,0 +1,57 @@
+/**
+ * The catalog of guarantees. The documentation, the planner and the guarantee matrix are made from it.
+ *
+ * Their code has a table of its own (`runtimes.ts`): with an `import()` here, bundlers would emit store code for programs without a store.
+ */
+
+import type { AnyCrdt } from '../types/contract'
+import type { GuaranteeFacts } from './facts'
+import type { Bounded } from './fields/bounded'
+import { boundedFacts } from './fields/bounded'
+import type { Causal } from './fields/causal'
+import { causalFacts } from './fields/causal'
+import type { Eventual } from './fields/eventual'
+import { eventualFacts } from './fields/eventual'
+import type { Quorum } from './fields/quorum'
+import { quorumFacts } from './fields/quorum'
+import type { Session } from './fields/session'
+import { sessionFacts } from './fields/session'
+import type { Strong } from './fields/strong'
+import { strongFacts } from './fields/strong'
+import type { Weak, WeakType } from './fields/weak'
+import { weakFacts } from './fields/weak'
+
+/**
+ * Descriptions of all guarantees, from weakest to strongest.
+ *
+ * @example
+ * ```ts
+ * import { guarantees } from 'meldkit/planner'
+ *
+ * guarantees.weak.price // => 'Any update may be lost.'
+ * ```
+ *
+ * @see docs/guarantees/README.md
+ */
+export const guarantees = {
+  weak: weakFacts,
+  eventual: eventualFacts,
+  causal: causalFacts,
+  session: sessionFacts,
+  bounded: boundedFacts,
+  quorum: quorumFacts,
+  strong: strongFacts,
+} as const satisfies { readonly [name: string]: GuaranteeFacts }
+
+/** The name of a guarantee. */
+export type Guarantee = keyof typeof guarantees
+
+/** A field declaration: a data type with its guarantee, such as `eventual(text())`. */
+export type Guaranteed =
+  | Weak<WeakType>
+  | Eventual<AnyCrdt>
+  | Causal<AnyCrdt>
+  | Session<AnyCrdt>
+  | Bounded<AnyCrdt>
+  | Quorum<AnyCrdt>
+  | Strong<AnyCrdt>

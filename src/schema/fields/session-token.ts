@@ -1,0 +1,151 @@
+/**
+ * Encodes what a session has seen as a short string that fits a cookie, header or URL.
+ *
+ * A token names changes by a hash of the writer's id and a counter. A replica with a causal change also has everything its author
+ * had seen, so a few changes stand for all. `frontier.ts` chooses them.
+ */
+
+import { type CausalContext, prefixOf } from '../../clocks/causal-context'
+import { counterMax } from '../../clocks/dot'
+import type { ReplicaId } from '../../clocks/replica-id'
+import type { VersionVector } from '../../clocks/version-vector'
+import { fromBase64Url, toBase64Url } from '../../codec/base64url'
+import { byteReader } from '../../codec/byte-reader'
+import { byteWriter } from '../../codec/byte-writer'
+import { checksum, putUint32, uint32At } from '../../codec/checksum'
+import { DecodeError } from '../../codec/decode-error'
+import type { Brand } from '../../core/base/brand'
+import { memoByIdentity } from '../../core/base/memo'
+import { keyHash } from '../../quorum/systems/key-hash'
+
+/** An opaque string that records what a session has seen. `read` and `change` of a session field return one. */
+export type SessionToken = Brand<string, 'SessionToken'>
+
+/** The number of the last change that a session has seen of a writer, by the hash of the writer's id, ascending by hash. */
+type Entries = readonly (readonly [hash: number, counter: number])[]
+
+const version = 1
+const checksumSize = 4
+const form = 'a complete session token, as returned by read or change'
+
+/**
+ * Validates a session token from a cookie, header or URL.
+ *
+ * A token grants no permissions and needs no signature. Its checksum detects accidental damage.
+ *
+ * @throws DecodeError if the text is not a token, or was truncated or altered.
+ *
+ * @example
+ * ```ts
+ * import { sessionToken } from 'meldkit'
+ *
+ * sessionToken('AQBC9DbB') // => 'AQBC9DbB'
+ * sessionToken('AQBC9Db') // => throws DecodeError
+ * ```
+ *
+ * @see docs/guarantees/session.md
+ */
+export function sessionToken(text: string): SessionToken {
+  entriesOf(text)
+  return text as SessionToken
+}
+
+// Associative, commutative and idempotent. O(n) for n named writers.
+/**
+ * Combines two session tokens into one that covers both. Use it after parallel requests.
+ *
+ * @throws DecodeError if either is not a token.
+ *
+ * @example
+ * ```ts
+ * import { joinTokens, sessionToken } from 'meldkit'
+ *
+ * const token = sessionToken('AQBC9DbB')
+ * joinTokens(token, token) === token // => true
+ * ```
+ */
+export function joinTokens(a: SessionToken, b: SessionToken): SessionToken {
+  const joined = new Map(entriesOf(a))
+  for (const [hash, counter] of entriesOf(b)) joined.set(hash, Math.max(counter, joined.get(hash) ?? 0))
+  return textOf(joined)
+}
+
+/** The token of some changes: the last of each writer. */
+export function tokenOf({ ids, values }: VersionVector): SessionToken {
+  const entries = new Map<number, number>()
+  for (const [i, id] of ids.entries()) {
+    const hash = hashOf(id)
+    entries.set(hash, Math.max(values[i] as number, entries.get(hash) ?? 0))
+  }
+  return textOf(entries)
+}
+
+/**
+ * How many writers a token names of whom something is missing in `seen`, the context of causal data. 0: all that the session has
+ * seen is there. O(n) for n writers named, and O(w) once for the w writers of a context.
+ *
+ * @throws DecodeError when it is no token.
+ */
+export function writersMissing(token: SessionToken, seen: CausalContext): number {
+  const known = idsByHash(seen.ids)
+  const isHere = (id: ReplicaId, counter: number): boolean => prefixOf(seen, id) >= counter
+  let missing = 0
+  for (const [hash, counter] of entriesOf(token)) {
+    const ids = known.get(hash)
+    // Of known writers that share a hash each must have got so far: rather wait in vain than be wrong.
+    if (ids === undefined || !ids.every(id => isHere(id, counter))) missing++
+  }
+  return missing
+}
+
+/** The writers of a context by the hashes of their ids. */
+const idsByHash = /* @__PURE__ */ memoByIdentity((ids: readonly ReplicaId[]): ReadonlyMap<number, ReplicaId[]> => {
+  const known = new Map<number, ReplicaId[]>()
+  for (const id of ids) known.set(hashOf(id), [...(known.get(hashOf(id)) ?? []), id])
+  return known
+})
+
+/** 53 bits: of 10,000 writers two share one with a chance of 1 in 180 million. */
+function hashOf(id: ReplicaId): number {
+  const [high, low] = keyHash(id)
+  return (high >>> 11) * 4_294_967_296 + (low >>> 0)
+}
+
+function textOf(entries: ReadonlyMap<number, number>): SessionToken {
+  const writer = byteWriter()
+  writer.uint(version)
+  let last = 0
+  writer.list(
+    [...entries].sort(([a], [b]) => a - b),
+    ([hash, counter]) => {
+      writer.after(last, hash)
+      writer.uint(counter)
+      last = hash
+    },
+  )
+  const body = writer.done()
+  const bytes = new Uint8Array(body.length + checksumSize)
+  bytes.set(body)
+  putUint32(bytes, body.length, checksum(body, 0, body.length, version))
+  return toBase64Url(bytes) as SessionToken
+}
+
+function entriesOf(text: string): Entries {
+  const bytes = typeof text === 'string' ? fromBase64Url(text) : undefined
+  const end = (bytes?.length ?? 0) - checksumSize
+  if (bytes === undefined || end < 0) throw new DecodeError('malformed', 0, form, text)
+  if (checksum(bytes, 0, end, version) !== uint32At(bytes, end)) throw new DecodeError('checksum', end, form, text)
+  const reader = byteReader(bytes, 0, end)
+  if (reader.uint() !== version) reader.refuse(`version ${version} of a session token`, text, 'version')
+  let last = -1
+  const entries = reader.list((i): readonly [number, number] => {
+    const hash = reader.after(Math.max(0, last))
+    const counter = reader.uint()
+    const isRight = (i === 0 || hash > last) && hash <= Number.MAX_SAFE_INTEGER && counter > 0 && counter <= counterMax
+    if (!isRight) reader.refuse(form, text)
+    last = hash
+    return [hash, counter]
+  })
+  if (reader.offset() !== end) reader.refuse(form, text)
+  return entries
+}

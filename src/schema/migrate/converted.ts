@@ -1,0 +1,216 @@
+/**
+ * The lenses that convert values: `mapped` for registers, and `retyped` between any two types.
+ */
+
+import { checkValue } from '../../codec/check-value'
+import { isDate } from '../../codec/date-values'
+import { frozenMap } from '../../codec/frozen-map'
+import { isPlainObject, valuesEqual } from '../../codec/value'
+import { InvariantError, show } from '../../core/base/error'
+import { type AnyCrdt, type Contribution, type Scope, shownType } from '../../types/contract'
+import { layoutOf, outlineOf } from '../../types/layout'
+import { copyInstead, impossible, lensType, memoByState, messageOf, orElse, storedType } from './lens'
+import { assign, scratchScope } from './scratch'
+import type { Conversion } from './steps'
+
+type AnyConversion = Conversion<unknown, unknown>
+
+/** Returns a register or presence whose values are converted. */
+export function mappedType(old: AnyCrdt, conversion: AnyConversion): AnyCrdt {
+  const shape = shownType(old)
+  const to = (value: unknown): unknown => checkValue(conversion.to(value))
+  const back = (value: unknown): unknown => conversion.back(checkValue(value))
+  const inner = old.lens?.values
+  const values = {
+    to(stored: unknown): unknown {
+      const value = inner === undefined ? stored : inner.to(stored)
+      return value === undefined ? value : orElse(() => to(value), undefined)
+    },
+    back: (value: unknown): unknown => (inner === undefined ? back(value) : inner.back(back(value))),
+  }
+  const isPresence = shape.tag === 'presence'
+  const initial = isPresence ? undefined : orElse(() => to(old.view(old.bottom)), undefined)
+  const view = memoByState(state =>
+    isPresence ? mapSlots(old.view(state), to) : orElse(() => to(old.view(state)), initial),
+  )
+  const edit = (scope: Scope<unknown>) => ({
+    ...(isPresence && old.edit(scope)),
+    set(value: unknown) {
+      if (!isPresence) convertStored(old.view(scope.read()), to)
+      old.edit(scope).set(back(value))
+    },
+  })
+  // Under a retyped field, the stored writes are not values of this register.
+  const explain = (write: Contribution): Contribution =>
+    shape.tag === old.tag ? orElse(() => ({ ...write, value: to(write.value) }), write) : write
+  return lensType(
+    { stored: storedType(old), shape, values },
+    {
+      view,
+      edit,
+      facetsFrom: facetsOf => ({
+        inverse: facetsOf(old).inverse,
+        reconcile: (scope, next, keyOf) => {
+          if (isPresence) facetsOf({ ...shape, view, edit }).reconcile(scope, next, keyOf)
+          else if (!valuesEqual(view(scope.read()), next)) edit(scope).set(next)
+        },
+        why(state) {
+          const { winners, losers } = facetsOf(old).why(state)
+          return { winners: winners.map(explain), losers: losers.map(explain) }
+        },
+      }),
+    },
+  )
+}
+
+function mapSlots(slots: ReadonlyMap<string, unknown>, to: AnyConversion['to']): ReadonlyMap<string, unknown> {
+  return frozenMap(
+    [...slots].flatMap(([writer, value]) => orElse<[string, unknown][]>(() => [[writer, to(value)]], [])),
+  )
+}
+
+/** Rejects a `mapped` step that cannot work. */
+export function checkMapped(old: AnyCrdt, conversion: AnyConversion): void {
+  const { tag } = shownType(old)
+  if (!['register', 'lwwRegister', 'presence'].includes(tag))
+    impossible(`mapped converts registers and presence, got ${tag}. Use retyped(name, ${tag}(), { to, back }).`)
+  checkConversion(conversion)
+  if (tag !== 'presence') checkInitial(old, value => checkValue(conversion.back(checkValue(conversion.to(value)))))
+}
+
+/** Returns `old` with the view and mutators of `shape`. Each mutator runs on a copy, whose value is then written to `old`. */
+export function retypedType(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConversion | undefined): AnyCrdt {
+  const to = (value: unknown): unknown => shownAs(shape, value, conversion)
+  const initial = orElse(() => to(old.view(old.bottom)), shape.view(shape.bottom))
+  /** Returns a copy of the scope's value, and a function that keeps the two equal around some work on the copy. */
+  function mirror(scope: Scope<unknown>): readonly [Scope<unknown>, Around] {
+    const copy = scratchScope(shape)
+    let known: unknown
+    const around: Around = work => {
+      const before: unknown = old.view(scope.read())
+      if (scope.read() !== known)
+        convertStored(before, value => assign(shape, copy, conversion ? conversion.to(value) : value))
+      // If anything throws, the copy is loaded again.
+      known = undefined
+      const start = copy.read()
+      const result = work()
+      if (copy.read() === start) known = scope.read()
+      else assign(old, scope, storedAs(shape.view(copy.read()), before, conversion))
+      return result
+    }
+    return [copy, around]
+  }
+  return lensType(
+    { stored: storedType(old), shape: shownType(shape) },
+    {
+      view: memoByState(state => orElse(() => to(old.view(state)), initial)),
+      edit(scope) {
+        const [copy, around] = mirror(scope)
+        return intercepted(shape.edit(copy), around)
+      },
+      facetsFrom: facetsOf => ({
+        inverse: facetsOf(old).inverse,
+        why: facetsOf(old).why,
+        reconcile(scope, next, keyOf) {
+          const [copy, around] = mirror(scope)
+          around(() => facetsOf(shape).reconcile(copy, next, keyOf))
+        },
+      }),
+    },
+  )
+}
+
+/** Rejects a `retyped` step that cannot work. */
+export function checkRetyped(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConversion | undefined): void {
+  const [before, after] = [tagsIn(old), tagsIn(shape)]
+  const bound = [...before, ...after].find(tag => ['boundedCounter', 'presence', 'tree'].includes(tag))
+  if (bound !== undefined) impossible(`a ${bound} cannot be rebuilt from a plain value. ${copyInstead}`)
+  const growing = before.find(tag => /^(gCounter|growOnlySet|m(ax|in)Register)$/.test(tag) && !after.includes(tag))
+  if (growing !== undefined)
+    impossible(
+      `a ${growing} only changes in one direction, so it cannot store the edits of ${shape.tag}. ${copyInstead}`,
+    )
+  if (conversion !== undefined) checkConversion(conversion)
+  else if (layoutOf(shape)[1] !== undefined && outlineOf(shape) === outlineOf(old))
+    impossible('both types contain structs. Change their fields with inside(name, { … }).')
+  checkInitial(old, value =>
+    assign(old, scratchScope(old), storedAs(shownAs(shape, value, conversion), value, conversion)),
+  )
+}
+
+function tagsIn({ tag, children }: AnyCrdt): readonly string[] {
+  return [tag, ...children.flatMap(([, child]) => tagsIn(child))]
+}
+
+function shownAs(shape: AnyCrdt, value: unknown, conversion: AnyConversion | undefined): unknown {
+  const copy = scratchScope(shape)
+  assign(shape, copy, conversion ? conversion.to(value) : value)
+  return shape.view(copy.read())
+}
+
+function storedAs(value: unknown, before: unknown, conversion: AnyConversion | undefined): unknown {
+  return conversion ? conversion.back(value) : plainValue(value, before)
+}
+
+/** Turns maps into objects and sets into arrays. Elements keep the positions that they had `before`, so a list gets few edits. */
+function plainValue(value: unknown, before: unknown): unknown {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || isDate(value)) return value
+  const part = (item: unknown, key: string | number): unknown =>
+    plainValue(item, isMap(before) ? before.get(key) : Object(before)[key])
+  if (Array.isArray(value)) return value.map(part)
+  if (isMap(value) || isPlainObject(value)) {
+    const entries = isMap(value) ? [...value] : Object.entries(value)
+    return Object.fromEntries(entries.map(([key, item]) => [key, part(item, key)]))
+  }
+  const elements = new Set(value as Iterable<unknown>)
+  const kept = Array.isArray(before) ? before.filter(element => elements.has(element)) : []
+  for (const element of kept) elements.delete(element)
+  return [...kept, ...elements]
+}
+
+function isMap(value: unknown): value is ReadonlyMap<string | number, unknown> {
+  return typeof Object(value).get === 'function'
+}
+
+type Around = (work: () => unknown) => unknown
+
+/** Runs every use of some mutators, and of those that they return, inside `around`. Values are frozen, and mutators are not. */
+function intercepted(edit: unknown, around: Around): unknown {
+  if (Object.isFrozen(edit) || edit instanceof Uint8Array) return edit
+  return new Proxy(edit as object, {
+    get(target, name) {
+      const found = around(() => Reflect.get(target, name))
+      if (typeof found !== 'function') return intercepted(found, around)
+      return (...args: unknown[]) => intercepted(around(() => found.apply(target, args)), around) // biome-ignore format: one line
+    },
+  })
+}
+
+/** A value that cannot be shown must not be overwritten by an edit of what shows in its place. */
+function convertStored(value: unknown, convert: (value: unknown) => unknown): void {
+  try {
+    convert(value)
+  } catch (error) {
+    throw new InvariantError(
+      'value',
+      `The migration cannot convert the stored value ${show(value)} (${messageOf(error)}). Handle it in "to".`,
+    )
+  }
+}
+
+function checkConversion(conversion: AnyConversion): void {
+  for (const name of ['to', 'back'] as const)
+    if (typeof conversion?.[name] !== 'function')
+      impossible(`the function "${name}" is missing. Pass { to, back }: values stay stored in their old form.`)
+}
+
+function checkInitial(old: AnyCrdt, roundTrip: (value: unknown) => unknown): void {
+  const value: unknown = old.view(old.bottom)
+  try {
+    roundTrip(value)
+  } catch (error) {
+    impossible(
+      `cannot convert the initial value ${show(value)} (${messageOf(error)}). Pass { to, back } that handle it.`,
+    )
+  }
+}

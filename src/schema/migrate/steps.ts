@@ -1,0 +1,216 @@
+/**
+ * The steps of a migration. They are plain data, which `evolve` checks and applies.
+ */
+
+import type { AnyCrdt, Value } from '../../types/contract'
+import type { Guaranteed } from '../catalog'
+import type { FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from './evolved'
+
+/** A pair of pure functions that convert values in both directions. */
+export interface Conversion<Old, New> {
+  /** Converts a stored value to the new form. */
+  readonly to: (value: Old) => New
+  /** Converts a new value to the stored form. */
+  readonly back: (value: New) => Old
+}
+
+/** A default that is computed from older fields. */
+export interface DerivedDefault<From, Values, V> {
+  /** The names of the source fields in the previous version. */
+  readonly from: readonly From[]
+  /** Returns the default. It must be pure. */
+  readonly initial: (values: Values) => V
+}
+
+/** The migration step returned by {@link added}. */
+export interface Added<Field = unknown, F = never> extends StepOn<F> {
+  readonly kind: 'added'
+  readonly field: Field
+  readonly derived?: DerivedDefault<string, never, unknown> | undefined
+}
+
+/** The migration step returned by {@link removed}. */
+export interface Removed {
+  readonly kind: 'removed'
+}
+
+/** The migration step returned by {@link renamed}. */
+export interface Renamed<From = string> {
+  readonly kind: 'renamed'
+  readonly from: From
+}
+
+/** The migration step returned by {@link mapped}. */
+export interface Mapped<From = string, Old = unknown, New = unknown, F = never> extends StepOn<F> {
+  readonly kind: 'mapped'
+  readonly from: From
+  readonly conversion: Conversion<Old, New>
+}
+
+/** The migration step returned by {@link retyped}. */
+export interface Retyped<From = string, T = AnyCrdt, F = never> extends StepOn<F> {
+  readonly kind: 'retyped'
+  readonly from: From
+  readonly type: T
+  readonly conversion?: Conversion<unknown, unknown> | undefined
+}
+
+/** The migration step returned by {@link withGuarantee}. */
+export interface WithGuarantee<From = string, Field = unknown, F = never> extends StepOn<F> {
+  readonly kind: 'withGuarantee'
+  readonly from: From
+  readonly declare: (type: never) => Field
+}
+
+/** The migration step returned by {@link inside}. */
+export interface Inside<From = string, S = unknown, F = never> extends StepOn<F> {
+  readonly kind: 'inside'
+  readonly from: From
+  readonly steps: S
+}
+
+/** Any step. */
+export type Step = Added | Removed | Renamed | Mapped | Retyped | WithGuarantee | Inside
+
+/**
+ * Adds a field, optionally with a default that is derived from older fields.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister } from 'meldkit'
+ * import { added, evolve } from 'meldkit/schema'
+ *
+ * const first = { name: eventual(lwwRegister('')) }
+ * const second = evolve(first, { nick: added(eventual(lwwRegister('')), { from: ['name'], initial: old => old.name }) })
+ * Object.keys(second) // => ['name', 'nick']
+ * ```
+ */
+export function added<F, Field extends { readonly type: AnyCrdt } | AnyCrdt, From extends keyof F & string = never>(
+  field: Field,
+  derived?: DerivedDefault<
+    From,
+    { readonly [Name in NoInfer<From>]: Value<TypeOfField<F[Name]>> },
+    Value<TypeOfField<NoInfer<Field>>>
+  >,
+): Added<Field, F> {
+  return { kind: 'added', field, derived }
+}
+
+/**
+ * Hides a field. Its data is still stored and synced for old clients.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister } from 'meldkit'
+ * import { evolve, removed } from 'meldkit/schema'
+ *
+ * const first = { name: eventual(lwwRegister('')) }
+ * const second = evolve(first, { name: removed() })
+ * Object.keys(second) // => []
+ * ```
+ */
+export function removed(): Removed {
+  return { kind: 'removed' }
+}
+
+/**
+ * Renames the field `from` to the key of this step.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister } from 'meldkit'
+ * import { evolve, renamed } from 'meldkit/schema'
+ *
+ * const first = { name: eventual(lwwRegister('')) }
+ * const second = evolve(first, { title: renamed('name') })
+ * Object.keys(second) // => ['title']
+ * ```
+ */
+export function renamed<const From extends string>(from: From): Renamed<From> {
+  return { kind: 'renamed', from }
+}
+
+/**
+ * Converts the values of a register or a presence in both directions.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister } from 'meldkit'
+ * import { evolve, mapped } from 'meldkit/schema'
+ *
+ * const first = { hours: eventual(lwwRegister(0)) }
+ * const second = evolve(first, { minutes: mapped('hours', { to: h => h * 60, back: m => m / 60 }) })
+ * Object.keys(second) // => ['minutes']
+ * ```
+ */
+export function mapped<F, From extends keyof F & string, New>(
+  from: From,
+  conversion: Conversion<NoInfer<MappedValue<TypeOfField<F[From]>>>, New>,
+): Mapped<From, MappedValue<TypeOfField<F[From]>>, New, F> {
+  return { kind: 'mapped', from, conversion }
+}
+
+/**
+ * Changes a field to the value and mutators of another type. The original type still resolves conflicts.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister, text } from 'meldkit'
+ * import { evolve, retyped } from 'meldkit/schema'
+ *
+ * const first = { name: eventual(lwwRegister('')) }
+ * const second = evolve(first, { name: retyped('name', text()) })
+ * Object.keys(second) // => ['name']
+ * ```
+ *
+ * @see docs/migrations.md#changing-a-type
+ */
+export function retyped<F, From extends keyof F & string, T extends AnyCrdt>(
+  from: From,
+  type: T,
+  conversion?: NoInfer<Conversion<Value<TypeOfField<F[From]>>, Value<T>>>,
+): Retyped<From, T, F> {
+  return { kind: 'retyped', from, type, conversion: conversion as Retyped['conversion'] }
+}
+
+/**
+ * Changes the guarantee of a field, or the options of its guarantee.
+ *
+ * @example
+ * ```ts
+ * import { causal, eventual, lwwRegister } from 'meldkit'
+ * import { evolve, withGuarantee } from 'meldkit/schema'
+ *
+ * const first = { name: eventual(lwwRegister('')) }
+ * const second = evolve(first, { name: withGuarantee('name', type => causal(type)) })
+ * second.name.guarantee // => 'causal'
+ * ```
+ *
+ * @see docs/migrations.md#changing-a-guarantee
+ */
+export function withGuarantee<F, From extends keyof F & string, Field extends Pick<Guaranteed, 'guarantee'>>(
+  from: From,
+  declare: (type: TypeOfField<F[From]>) => Field,
+): WithGuarantee<From, Field, F> {
+  return { kind: 'withGuarantee', from, declare }
+}
+
+/**
+ * Applies steps to the structs in a field, including structs inside maps, lists and trees.
+ *
+ * @example
+ * ```ts
+ * import { eventual, orMap, struct, text } from 'meldkit'
+ * import { evolve, inside, renamed } from 'meldkit/schema'
+ *
+ * const first = { items: eventual(orMap(struct({ name: text() }))) }
+ * const second = evolve(first, { items: inside('items', { title: renamed('name') }) })
+ * Object.keys(second) // => ['items']
+ * ```
+ */
+export function inside<F, From extends keyof F & string, const S extends Steps<FieldsIn<TypeOfField<F[From]>>>>(
+  from: From,
+  steps: S,
+): Inside<From, S, F> {
+  return { kind: 'inside', from, steps }
+}

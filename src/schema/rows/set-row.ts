@@ -1,0 +1,47 @@
+/**
+ * Writes a whole row of an `orMap` inside a recipe.
+ *
+ * It is a function and not a mutator, so that only its users bundle the `reconcile` facets.
+ */
+
+import { invariant, show } from '../../core/base/error'
+import { reconcileIn } from '../../replica/reconcile'
+import type { AnyCausalCrdt } from '../../types/contract'
+import type { OrMapEdit, RowVisitor } from '../../types/or-map'
+import type { InitialContent } from '../initial/with-initial'
+
+/**
+ * Creates or updates a row of an `orMap` in one call, and writes only what differs. Omitted fields keep their value.
+ *
+ * @param rows The mutators of the map, as a recipe receives them.
+ * @throws InvariantError `value` if a part of `row` does not fit its type. The message includes the path.
+ * @throws InvariantError `argument` if `rows` are not the mutators of an `orMap`, or a custom type has no facets.
+ *
+ * @example
+ * ```ts
+ * import { eventual, lwwRegister, orMap, struct, text } from 'meldkit'
+ * import { setRow } from 'meldkit/rows'
+ * import { open } from 'meldkit/store'
+ *
+ * const Todo = struct({ title: text(), done: lwwRegister(false) })
+ * const store = await open({ todos: eventual(orMap(Todo, { onConflict: 'keep' })) })
+ * store.todos.change(todos => setRow(todos, 't1', { title: 'tea', done: true }))
+ * store.todos.value.get('t1') // => { done: true, title: 'tea' }
+ * ```
+ *
+ * @see docs/types/or-map.md#set-a-whole-row
+ */
+export function setRow<Child extends AnyCausalCrdt>(
+  rows: OrMapEdit<unknown, Child>,
+  key: string,
+  row: NoInfer<InitialContent<Child>>,
+): void {
+  invariant(typeof rows?.create === 'function' && typeof rows.remove === 'function', 'argument', () => {
+    return `setRow: expected the mutators of an orMap, got ${show(rows)}. Call it inside change(rows => …).`
+  })
+  // A row that equals the initial values needs no edit, and must exist all the same.
+  if (!rows.has(key)) rows.create(key)
+  // `at` takes the work, because wrappers of mutators observe method calls: migrations, and strong maps for their keys.
+  const visit: RowVisitor = (type, scope) => reconcileIn(type, scope, row, {}, [key])
+  ;(rows.at as (key: string, visit: RowVisitor) => unknown)(key, visit)
+}

@@ -1,0 +1,104 @@
+/** The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used. */
+
+import type { OperationId } from '../../core/base/operation-id'
+import type { DataClass } from '../../node/node-message'
+import type { Plan } from '../plan'
+import type { Rights } from './rights'
+
+/** The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined. */
+export interface RuledChange<Value, User> {
+  /** The `user` that `authorize` returned for the author. */
+  readonly user: User
+  /** The value of the field before the change. */
+  readonly before: Value
+  /** The value that the field would have after the change. */
+  readonly after: Value
+}
+
+/** What rules about rows need besides. */
+export interface TimedChange extends RuledChange<unknown, unknown> {
+  readonly now?: number
+  /** True if a row that `before` lacks may exist on the server. */
+  readonly isPartial?: boolean
+}
+
+/** A local change that a server rejected. `onRejected` receives it. */
+export interface Rejection {
+  /** The name of the server, or of this store if an edit in an editor broke a rule. */
+  readonly by: string
+  /** The fields that the change affected. */
+  readonly data: readonly string[]
+  /** The reason for the rejection, such as the string that a rule returned. */
+  readonly reason: string
+  /** The change itself. Absent if an editor's edit broke a rule, an import was refused, or the store has several servers. */
+  readonly change?: RejectedChange
+}
+
+/** A rejected change, with enough of its content to offer it to the user again. */
+export interface RejectedChange {
+  /** The id of the change, as its receipt has it. */
+  readonly operation: OperationId
+  /** The time at which it was made, in milliseconds since 1970. */
+  readonly timeMs: number
+  /** The values of all fields that it changed, without the change. */
+  readonly before: { readonly [field: string]: unknown }
+  /** The same values with the change. */
+  readonly after: { readonly [field: string]: unknown }
+}
+
+/** The rules of a schema, for the option `rules` of servers and clients. */
+export interface Rules<User = never> {
+  /** Returns the reason to reject a change to a field, or undefined to allow it. */
+  readonly check: (field: string, change: RuledChange<unknown, User>) => string | undefined
+  /** The function of each field. Processes that share rooms compare their source text. @internal */
+  readonly byField?: ReadonlyMap<string, unknown>
+  /** The read rule of each map that has one. @internal */
+  readonly readers?: ReadonlyMap<string, (row: { user: never; key: string; row: never }) => unknown>
+  /** Returns why there is no memory for a change that adds so many bytes. A room server sets it. @internal */
+  readonly checkGrowth?: (bytes: number) => string | undefined
+  /** @internal */
+  readonly preview: (context: PreviewHost, rejected: (rejection: Rejection) => void) => Preview
+}
+
+/** Applies rules to the changes that a client makes. */
+export interface Preview {
+  /** Throws an `InvariantError` with the code `rule` if a change to a field breaks its rule. */
+  readonly check: (field: string, before: () => unknown, after: () => unknown) => void
+  /** Returns a recipe that also checks each field that it changes. */
+  readonly checked: (of: DataClass, recipe: (edit: never) => unknown) => (edit: never) => unknown
+  /** Passes an error of `check` to `onRejected`, for editors, which have no caller. Returns false for other errors. */
+  readonly report: (error: unknown) => boolean
+}
+
+/** The parts of a store that a preview uses. */
+export interface PreviewHost {
+  readonly plan: Plan
+  readonly rights: Rights
+  readonly options: { readonly onDemand?: readonly string[] }
+  readonly self: () => string
+}
+
+/** Values are made when a rule reads them: most rules do not need a long text. */
+export function ruledChange(
+  user: () => unknown,
+  before: () => unknown,
+  after: () => unknown,
+  now: () => number,
+  isPartial = false,
+): RuledChange<unknown, never> & TimedChange {
+  return {
+    isPartial,
+    get now() {
+      return now()
+    },
+    get user() {
+      return user() as never
+    },
+    get before() {
+      return before()
+    },
+    get after() {
+      return after()
+    },
+  }
+}

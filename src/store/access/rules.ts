@@ -1,0 +1,405 @@
+/**
+ * Enforces `authorize`, `rules` and `canApply`: admits peers, and filters their changes.
+ */
+
+import { checkValue } from '../../codec/check-value'
+import { hashWriter } from '../../codec/hash-writer'
+import { holdsDate } from '../../codec/json-bytes'
+import { isPlainObject, valuesEqual } from '../../codec/value'
+import { invariant, named, show } from '../../core/base/error'
+import type { Actions } from '../../guarantees/actions/declared'
+import { type OtherVersions, valueIn } from '../../guarantees/strong/field-data'
+import type { RegisterValue } from '../../guarantees/strong/register-value'
+import type { ChangeFilter, FilteredChange, IncomingChange } from '../../node/change-filter'
+import { shownBy } from '../../node/change-filter'
+import { markersFor } from '../../node/rows/markers'
+import type { Connection } from '../adapter'
+import { gateOf, permit } from '../connections/gate'
+import type { Grant, Permissions, Refusal } from '../connections/grant'
+import { everything, grantOf, includes, isRefusal } from '../connections/grant'
+import type { Hello } from '../connections/hello'
+import type { Admission, LinkedPeer } from '../connections/link-events'
+import type { NodeLinks } from '../connections/links'
+import { refusePromise } from '../context'
+import { FewMap, FewSet } from '../few'
+import type { StoreOptions } from '../options'
+import type { Plan } from '../plan'
+import { labelOf } from '../plan'
+import type { Clock } from '../platform'
+import type { Access, RowAccess } from './access'
+import { ruledChange } from './rule-check'
+
+/** What the rules need of a store. */
+export interface AccessParts {
+  readonly plan: Plan
+  readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules' | 'actions'>
+  readonly clock: Clock
+  readonly onError: (error: unknown) => void
+}
+
+/** What the rules need to know of the peers of an instance. */
+export interface AccessPeers {
+  readonly members: () => readonly string[]
+  readonly names: { readonly has: (peer: string) => boolean }
+  /** Returns true until the node has processed the newest connection to a peer. Its messages came over an earlier one until then. */
+  readonly isUnmet: (peer: string) => boolean
+}
+
+interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
+  /** Its permissions in earlier connections, whose changes may still wait. */
+  readonly before: readonly (Grant | undefined)[]
+}
+
+/** How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait. */
+const goneMax = 1000
+const none: KnownPeer['before'] = []
+
+export class RuledAccess implements Access {
+  readonly gate: Access['gate']
+  readonly changeFilter: ChangeFilter
+  readonly #known = new FewMap<string, KnownPeer>()
+  #count = 0
+  #hasReadFailed = false
+  /** The classes of data in which `canApply` has forbidden changes of a server. */
+  #apart: FewSet<string> | undefined
+
+  constructor(
+    private readonly parts: AccessParts,
+    private readonly peers: AccessPeers,
+    private readonly versions?: OtherVersions,
+  ) {
+    const { authorize, canApply, rules } = parts.options
+    checkReadRules(rules, parts.plan)
+    const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
+    this.gate = authorize && gateOf((connection, hello) => this.#admitted(authorize, connection, hello))
+    this.changeFilter = (came, isOfRights = false) => this.#problemOf(came, isOfRights, allows)
+  }
+
+  follow({ name, given, role }: LinkedPeer, isNew: boolean): void {
+    const { peers } = this
+    const known = this.#known
+    const last = known.get(name)
+    const before = last !== undefined && peers.isUnmet(name) ? last.before : none
+    known.delete(name)
+    known.set(name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    if (++this.#count % goneMax > 0) return
+    // A connected peer is never forgotten, however many names others use.
+    for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
+  }
+
+  rowsOf({ name, given, role }: LinkedPeer): RowAccess | undefined {
+    const { options, plan, onError } = this.parts
+    const rules = options.rules?.readers
+    if (!rules?.size || given === undefined) return undefined
+    // Servers hold all rows, and apply the rules to their own clients.
+    if (given.forward || role === 'server' || (given.members && this.peers.members().includes(name))) return undefined
+    const { user } = given
+    const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
+    const failed = (error: unknown): false => {
+      // A rule that fails for one row mostly fails for thousands.
+      if (!this.#hasReadFailed) onError(error)
+      this.#hasReadFailed = true
+      return false
+    }
+    const readerOf =
+      (label: string, rule = rules.get(label)) =>
+      (key: string, row: unknown) => {
+        try {
+          const answer = rule?.({ user, key, row } as never)
+          if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
+          return answer === true
+        } catch (error) {
+          return failed(error)
+        }
+      }
+    const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
+    const hash = hashWriter(0)
+    hash.value(user ?? null)
+    return { readers, markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
+  }
+
+  permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
+    const given =
+      permissions === true
+        ? everything
+        : permissions === false
+          ? undefined
+          : checkedGrant(permissions, 'permit got', this.parts.plan, this.parts.options.actions)
+    const known = this.#known.get(peer)
+    if (given === undefined && known !== undefined) this.#known.set(peer, { ...known, given })
+    invariant(permit(links, peer, given), 'argument', () => {
+      return `permit: no peer ${show(peer)} is connected. See status().peers for the names.`
+    })
+  }
+
+  #admitted(
+    authorize: NonNullable<StoreOptions['authorize']>,
+    connection: Connection,
+    hello: Hello,
+  ): Promise<Admission> {
+    // Of the hello only this: its credentials must not stay in memory until there is an answer.
+    const { name } = hello
+    return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
+      .then(answer => this.#admission(answer, name))
+      .catch(error => {
+        this.parts.onError(error)
+        return false
+      })
+  }
+
+  #admission(answer: unknown, name: string): Admission {
+    if (typeof answer === 'boolean' || typeof answer === 'string') return answer
+    if (isRefusal(answer)) return checkedRefusal(answer)
+    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan, this.parts.options.actions)
+    // Unless `authorize` checks names, one user could otherwise push another off the server.
+    const present = this.peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
+    if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
+    return grant.members || !this.peers.members().includes(name)
+      ? grant
+      : `the name ${name} is that of a member, and needs the permission members`
+  }
+
+  /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
+  #isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
+    return given.forward || (given === everything && (role === 'server' || this.peers.members().includes(name)))
+  }
+
+  /** @param allows `canApply`, if there is one. */
+  #problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
+    const { options, plan } = this.parts
+    const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
+    const peer = this.#known.get(change.from)
+    const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
+    const may = isOfRights && change.of === 'strong' && change.data.length === 0 ? canChangeAgreed : canChange
+    const isAllowed =
+      options.authorize === undefined || grants.every(grant => grant !== undefined && may(grant, change))
+    if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
+    if (isOfRights) return undefined
+    const isBelieved = peer !== undefined && this.#isBelieved(change.from, peer)
+    // Other servers have applied the rules to the changes of their clients.
+    const broken = isBelieved ? undefined : this.#brokenRule(change, peer?.given?.user)
+    if (broken !== undefined || allows === undefined) return broken
+    const writers = [...new Set([...change.writers, change.from])]
+    const reason = allows(isBelieved ? change : { ...change, writers })
+    if (reason !== undefined && peer?.role === 'server') this.#tellApart(migrated(change, plan))
+    return reason
+  }
+
+  /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
+  #brokenRule(stored: FilteredChange, user: unknown): string | undefined {
+    const { options, plan, clock, onError } = this.parts
+    if (options.rules === undefined || options.authorize === undefined) return undefined
+    const { of, data, value, before = () => undefined } = migrated(stored, plan)
+    try {
+      for (const field of data) {
+        // Everybody may leave.
+        if (of === 'weak' && value[field] === undefined) continue
+        const change = ruledChange(() => user, () => before(field), () => value[field], () => clock.wallMs()) // biome-ignore format: one line
+        const reason = options.rules.check(field, change)
+        if (reason !== undefined) return reason
+      }
+      return stored.growth && options.rules.checkGrowth?.(stored.growth())
+    } catch (error) {
+      onError(error)
+      return 'A rule has failed on the server.'
+    }
+  }
+
+  /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
+  #tellApart({ of, from, data }: IncomingChange): void {
+    this.#apart ??= new FewSet()
+    if (this.#apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
+    this.#apart.add(of)
+    this.parts.onError(
+      new Error(
+        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so this store stops receiving its ${of} data. Return true for changes from servers, and set canApply on the server.`,
+      ),
+    )
+  }
+}
+
+/** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
+function inFields(change: FilteredChange, { agreed }: Plan, versions: OtherVersions | undefined): FilteredChange {
+  const data = change.data.flatMap(key => {
+    const names = agreed.filter(place => place.key === key).map(({ name }) => name)
+    return names.length === 0 ? [key] : names
+  })
+  const look = (field: string, register: unknown = {}): unknown => {
+    const place = agreed.find(({ name }) => name === field)
+    return place && valueIn(place, register as RegisterValue, versions)
+  }
+  const value = shownBy(data, field => look(field, change.value))
+  return { ...change, data, value, before: field => look(field, change.before?.(field)) }
+}
+
+/** Returns a change with the names and values that the application uses. */
+function migrated(change: FilteredChange, plan: Plan): FilteredChange {
+  if (plan.shown.eventual === plan.eventual || change.of === 'members') return change
+  const data = [...new Set(change.data.map(name => labelOf(plan, name)))]
+  const look = (label: string, stored: FilteredChange['before']): unknown => {
+    const field = plan.fields.find(field => field.label === label)
+    const value = stored?.(field?.name ?? label)
+    const values = change.of === 'weak' && value !== undefined ? field?.type.lens?.values : undefined
+    return values === undefined ? value : values.to(value)
+  }
+  const value = shownBy(data, label => look(label, name => change.value[name]))
+  return { ...change, data, value, before: label => look(label, change.before) }
+}
+
+function canChange({ write, strong, members }: Grant, change: FilteredChange): boolean {
+  const { of, data, from, writers, value, before } = change
+  // A client that has lost a permission may still take back its caret.
+  const isWithdrawn = (name: string): boolean => value[name] === undefined && before?.(name) !== undefined
+  if (of === 'weak' && writers[0] === from && data.every(isWithdrawn)) return true
+  if (of === 'members') return members
+  // Who may change nothing does not add to the history either.
+  if (of !== 'strong' && of !== 'quorum')
+    return (write === true || write.length > 0) && data.every(name => includes(write, name))
+  return strong === true || (data.length > 0 && data.every(name => strong.includes(name)))
+}
+
+const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
+  [strong, actions].some(names => names === true || names.length > 0)
+
+/** @throws InvariantError `argument` if a read rule would protect nothing, as after its map was renamed. */
+export function checkReadRules(rules: StoreOptions['rules'], { fields }: Plan): void {
+  const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fields.some(({ label }) => label === name))
+  invariant(stray === undefined, 'argument', () => {
+    return `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. Call rulesOf with this schema.`
+  })
+}
+
+/** Why a change is rejected by the application's rule. */
+const forbidden = 'It is forbidden by canApply.'
+
+/** Returns the change filter of a store with this `canApply`. Only `true` allows a change; an error goes to `onError` and rejects it. */
+export function changeFilterOf(
+  canApply: NonNullable<StoreOptions['canApply']>,
+  onError: (error: unknown) => void,
+  plan?: Plan,
+): ChangeFilter {
+  const allows = (change: FilteredChange): boolean => {
+    try {
+      const { before: _, growth: __, ...shown } = plan ? migrated(change, plan) : change
+      const answer: unknown = canApply(shown)
+      refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
+      return answer === true
+    } catch (error) {
+      onError(error)
+      return false
+    }
+  }
+  return change => (allows(change) ? undefined : forbidden)
+}
+
+/** @throws InvariantError `argument` when it has no reason, or other keys. */
+export function checkedRefusal(given: Refusal): Refusal {
+  const { refuse, retry = true, ...others } = given
+  const isValid = typeof refuse === 'string' && refuse !== '' && typeof retry === 'boolean'
+  invariant(isValid && Object.keys(others).length === 0, 'argument', () => {
+    return `Permissions: authorize returned ${show(given)}. A refusal looks like { refuse: "Signed out", retry: false }.`
+  })
+  return { refuse, retry }
+}
+
+const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forward', 'user']
+/** A user travels in the handshake, and in a header between the processes of a cluster. */
+const userBytesMax = 4096
+
+/**
+ * Permissions with nothing left out.
+ *
+ * @param from what gave them, for messages: `authorize returned`.
+ * @param declared the actions of the store. Without them any names pass, since another process may have them.
+ * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts itself.
+ */
+export function checkedGrant(given: unknown, from: string, plan: Plan, declared?: Actions): Grant {
+  // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
+  invariant(isPlainObject(given), 'argument', () => {
+    return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`
+  })
+  for (const key of Object.keys(given as object))
+    invariant(known.includes(key), 'argument', () => {
+      return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`
+    })
+  const local = plan.written.map(({ label }) => label)
+  const agreed = plan.agreed.map(({ label }) => label)
+  const { read, history, write, strong, actions, members, forward, user } = given as Permissions
+  checkFields('read', read, [...local, ...agreed])
+  checkFields('write', write, local)
+  checkFields('strong', strong, agreed)
+  checkActions(actions, declared)
+  for (const [key, flag] of Object.entries({ history, members, forward }))
+    invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
+      return `Permissions: ${key} must be true or false, got ${show(flag)}.`
+    })
+  invariant((read as unknown) !== false, 'argument', () => {
+    return 'Permissions: read cannot be false. Return false to refuse the peer.'
+  })
+  const grant = grantOf(given as Permissions, checkedUser(user))
+  const stored = (labels: Grant['read']): Grant['read'] =>
+    labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
+  return {
+    ...grant,
+    ...(Array.isArray(actions) && { actions: [...new Set(actions)].sort() }),
+    read: stored(grant.read),
+    write: stored(readable('write', grant, local)),
+    strong: stored(whole(readable('strong', grant, agreed), grant.read, plan)),
+  }
+}
+
+function checkedUser(user: unknown): unknown {
+  if (user === undefined) return user
+  const checked = named(
+    () => 'Permissions: user',
+    () => checkValue(user),
+  )
+  // The welcome carries the user before the release of the client is known.
+  invariant(!holdsDate(checked), 'value', () => 'Permissions: user cannot hold a Date. Use date.toISOString().')
+  invariant(new TextEncoder().encode(JSON.stringify(checked)).length <= userBytesMax, 'argument', () => {
+    return `Permissions: user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`
+  })
+  return checked
+}
+
+function checkActions(actions: unknown, declared: Actions | undefined): void {
+  if (actions === undefined || typeof actions === 'boolean') return
+  invariant(Array.isArray(actions) && actions.every(name => typeof name === 'string'), 'argument', () => {
+    return `Permissions: actions must be true or an array of names, got ${show(actions)}.`
+  })
+  if (declared !== undefined) checkFields('actions', actions, Object.keys(declared.byName))
+}
+
+function checkFields(key: string, fields: unknown, names: readonly string[]): void {
+  if (fields === undefined || typeof fields === 'boolean') return
+  invariant(Array.isArray(fields), 'argument', () => {
+    return `Permissions: ${key} must be true or an array of fields, got ${show(fields)}.`
+  })
+  for (const name of fields)
+    invariant(names.includes(name), 'argument', () => {
+      return `Permissions: ${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`
+    })
+}
+
+/** Nobody can change what they cannot read: `true` means all that they can. */
+function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[]): Grant['write'] {
+  const { read, [key]: fields } = grant
+  if (read === true) return fields
+  if (fields === true) return names.filter(name => read.includes(name))
+  for (const name of fields)
+    invariant(read.includes(name), 'argument', () => {
+      return `Permissions: ${key} names ${show(name)}, and read does not. Add it to read: a writable field must be readable.`
+    })
+  return fields
+}
+
+/** Registers of one group are changed at once, so a permission for one must cover all that the peer can read. */
+function whole(fields: Grant['strong'], read: Grant['read'], { agreed }: Plan): Grant['strong'] {
+  if (fields === true) return fields
+  for (const { label: name, key } of agreed.filter(place => fields.includes(place.label)))
+    for (const other of agreed)
+      invariant(other.key !== key || !includes(read, other.label) || fields.includes(other.label), 'argument', () => {
+        return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`
+      })
+  return fields
+}

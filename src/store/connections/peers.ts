@@ -1,0 +1,294 @@
+/**
+ * The peers of a node instance: passes their events and messages to the node, and sends the node's messages to them.
+ *
+ * The node processes each event at its turn (`shell.ts`). `connections/` has the connections themselves.
+ */
+
+import { DecodeError } from '../../codec/decode-error'
+import { type Limits, sizeMaxDefault } from '../../codec/format'
+import { explained } from '../../core/base/error'
+import type { NodeEffect } from '../../node/node-event'
+import type { NodeMessage } from '../../node/node-message'
+import type { ConnectionCodec } from '../../node/wire/connection-codec'
+import { type Access, deniedBy, hiddenOf } from '../access/access'
+import type { Connection, TransportHost } from '../adapter'
+import { FewMap, FewSet } from '../few'
+import type { StoreHost } from '../host'
+import { NotLoadedError } from '../lazy'
+import type { StoreLimits } from '../options'
+import type { OutsideEvent, Shell, ShellPeers } from '../shell'
+import { includes } from './grant'
+import type { Link } from './link'
+import type { LinkEnd, LinkEvents, LinkedPeer } from './link-events'
+import type { NodeLinks } from './links'
+
+/** The end of the last connection to a peer. */
+interface Ended {
+  readonly reason: string
+  /** The monotonic time of its last frame. */
+  readonly heardMs: number
+}
+
+/** What is known of a peer that is or was connected. */
+interface Known {
+  isClient: boolean
+  /** Counts its connections that the node has not processed yet. Until then the node would use older permissions. */
+  unmet: number
+  /** Stands for the fields and rows that one of the two does not receive, as the node knows them. */
+  view: string
+  ended: Ended | undefined
+}
+
+/** How many disconnected peers are remembered. */
+const goneMax = 1000
+/** What stands around data in a message. */
+const aroundBytesMax = 1024 * 1024
+
+export class Peers implements LinkEvents, ShellPeers {
+  /** The connected peers. */
+  readonly names: FewSet<string> = new FewSet()
+  /** Disconnected peers are in the order in which they left. */
+  readonly known: FewMap<string, Known> = new FewMap()
+  /** These two need this object, so `startInstance` sets them. `access` is undefined without `authorize` and `canApply`. */
+  links!: NodeLinks
+  access: Access | undefined
+  /** Why a peer was refused last, or refused this store. */
+  lastRefusal: string | undefined
+  readonly #limits: Limits
+  /** The links of the last broadcast. Looking up a thousand of them takes longer than all else that is done for each. */
+  #reached: (Link | undefined)[] | undefined
+  #stops: readonly (() => Promise<void>)[] = []
+  #hasToldLong = false
+
+  constructor(
+    private readonly host: StoreHost,
+    private readonly shell: Shell,
+  ) {
+    const { limits } = host.options
+    this.#limits = limits === undefined ? usualLimits : messageLimits(limits)
+  }
+
+  /** Starts all transports. If one fails, it stops the others and rejects with that error. It may then be called again. */
+  async start(): Promise<void> {
+    const { options, random, onError, page } = this.host
+    const { peers = [], authorize } = options
+    const host: TransportHost = {
+      isGuarded: authorize !== undefined,
+      onError,
+      random,
+      frameBytesMax: this.links.setup.limits.frameBytesMax,
+      connected: connection => this.links.connected(connection),
+      subscribeNetwork: listener =>
+        page.subscribe(event => {
+          if (event === 'online' || event === 'offline' || event === 'visible') listener(event)
+        }),
+    }
+    const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
+    this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
+    const broken = begun.find(each => each.status === 'rejected')
+    if (broken === undefined) return
+    await this.pause()
+    throw broken.reason
+  }
+
+  /** Closes all connections until the next start. What was sent before still leaves. */
+  async pause(): Promise<void> {
+    const stops = this.#stops
+    this.#stops = []
+    await Promise.allSettled(stops.map(stop => stop()))
+  }
+
+  /** Closes all connections for good. Resolves when all transports have stopped. */
+  stop(reason: string): Promise<void> {
+    this.links.close(reason)
+    return this.pause()
+  }
+
+  /** Sends nothing more: the next instance sends the rest. */
+  mute(): void {
+    this.names.clear()
+    this.#reached = undefined
+  }
+
+  members(): readonly string[] {
+    return this.shell.state.members.members
+  }
+
+  isUnmet(peer: string): boolean {
+    return (this.known.get(peer)?.unmet ?? 0) > 0
+  }
+
+  // The effects of the node
+
+  met(peer: string): void {
+    const known = this.known.get(peer)
+    if (known?.unmet) known.unmet--
+  }
+
+  send(to: string, message: NodeMessage): void {
+    const link = this.#linkTo(to)
+    if (link === undefined) return
+    const { observer, onError } = this.host
+    const bytes = link.codec.encode(message)
+    const { messageBytesMax } = link.setup.limits
+    if (bytes.length > messageBytesMax) {
+      // It would end the connection each time, and everything else with it.
+      if (!this.#hasToldLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
+      this.#hasToldLong = true
+    } else if (link.outbound.isDue(message, bytes.length)) {
+      observer?.transferred?.('sent', bytes.length)
+      observer?.sending?.(message)
+      link.send(bytes)
+    }
+  }
+
+  broadcast({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): void {
+    const { observer } = this.host
+    for (let i = 0; i < to.length; i++) {
+      this.#reached ??= new Array(to.length)
+      const reached = this.#reached
+      if (reached[i]?.name !== to[i]) reached[i] = this.#linkTo(to[i] as string)
+      const link = reached[i]
+      if (link === undefined) continue
+      const bytes = link.codec.changes(of, message, lives[i] as number)
+      observer?.transferred?.('sent', bytes.length)
+      link.send(bytes)
+    }
+  }
+
+  disconnect(peer: string, reason: string): void {
+    this.links.disconnect(peer, reason)
+    this.refused(peer, reason)
+  }
+
+  rejected(rejection: Extract<NodeEffect, { kind: 'rejected' }>): void {
+    // A client has no say about the data of its server.
+    if (!this.known.get(rejection.peer)?.isClient) this.host.rejected(rejection)
+  }
+
+  // The events of the links
+
+  failed(error: unknown): void {
+    this.host.onError(error)
+  }
+
+  refused(peer: string, reason: string): void {
+    this.lastRefusal = reason
+    this.host.refusals.tell(peer, reason)
+  }
+
+  opened(connection: Connection): void {
+    this.host.refusals.opened(connection)
+  }
+
+  ended(connection: Connection, end: LinkEnd): void {
+    this.host.refusals.ended(connection, end)
+  }
+
+  connected(peer: LinkedPeer): void {
+    this.names.add(peer.name)
+    this.#follow(peer, true)
+  }
+
+  permitted(peer: LinkedPeer): void {
+    this.#follow(peer, false)
+  }
+
+  pressed(peer: string, isSlow: boolean): void {
+    this.shell.inbound.push({ kind: 'pressed', peer, isSlow })
+  }
+
+  disconnected(peer: string, reason: string, heardMs: number): void {
+    const { known, names } = this
+    const last = known.get(peer) as Known
+    names.delete(peer)
+    this.#reached = undefined
+    known.delete(peer)
+    known.set(peer, { ...last, ended: { reason, heardMs } })
+    for (const name of known.keys()) {
+      if (known.size - names.size <= goneMax) break
+      if (known.get(name)?.ended && !this.isUnmet(name)) known.delete(name)
+    }
+    this.shell.inbound.push({ kind: 'disconnected', peer })
+  }
+
+  message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
+    this.host.observer?.transferred?.('received', bytes.length)
+    try {
+      const event = this.#eventOf(from, bytes, codec)
+      if (event !== undefined) this.shell.inbound.push(event)
+    } catch (error) {
+      if (!(error instanceof NotLoadedError)) throw error
+      // The message keeps its place in the queue. The transport may reuse its buffer.
+      const kept = new Uint8Array(bytes)
+      this.shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
+    }
+  }
+
+  #linkTo(peer: string): Link | undefined {
+    return this.names.has(peer) && !this.isUnmet(peer) ? this.links.to(peer) : undefined
+  }
+
+  /** Returns undefined for a kind of message that only a newer program knows. */
+  #eventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+    try {
+      const message = codec.decode(bytes, this.#limits)
+      return message && { kind: 'message', from, message }
+    } catch (error) {
+      if (error instanceof DecodeError && error.code === 'upgrade') return undefined
+      throw error
+    }
+  }
+
+  /** Decodes a message of a part that had to be loaded first. */
+  #lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+    try {
+      return this.#eventOf(from, bytes, codec)
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      this.disconnect(from, `input was refused: ${error.message}`)
+      return undefined
+    }
+  }
+
+  /** Records the permissions of a connection. The node meets the peer again if the two sync other fields from now on. */
+  #follow(peer: LinkedPeer, isNew: boolean): void {
+    const { plan, rights } = this.host
+    const { inbound } = this.shell
+    const { name, role, hasOutbox, isDialed, given, received } = peer
+    this.access?.follow(peer, isNew)
+    rights.follow(peer)
+    const last = this.known.get(name)
+    const rows = this.access?.rowsOf(peer)
+    const hidden = hiddenOf(peer, plan).concat(rows?.markers ?? [])
+    // The readable rows depend on these, and both sides must start over together.
+    const view = JSON.stringify([
+      hiddenOf(peer, plan),
+      [given, received].map(each => [each?.user, each?.forward, each?.members]),
+    ])
+    const denied = deniedBy(peer, plan)
+    if (!isNew) {
+      if (last?.view === view) return
+      inbound.push({ kind: 'disconnected', peer: name, isRenewed: true })
+    }
+    const unmet = (last?.unmet ?? 0) + 1
+    this.known.set(name, { isClient: role === 'client', unmet, view, ended: undefined })
+    this.#reached = undefined
+    const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
+    const roundTripMs = this.links.to(name)?.roundTripMs
+    const isTab = peer.label.startsWith('broadcast-channel ')
+    inbound.push({ kind: 'connected', peer: name, role, hidden: hidden.length > 0 ? hidden : undefined, denied, readers: rows?.readers, isTab, hasOutbox, isDialed, writable, roundTripMs }) // biome-ignore format: one line
+  }
+}
+
+const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
+  explained(
+    'too-large',
+    `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores cannot receive it. Split this text, list or entry into several.`,
+  )
+
+/** The limit is for the data in a message. */
+const messageLimits = (limits: StoreLimits): Limits => {
+  return { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + aroundBytesMax }
+}
+const usualLimits = /* @__PURE__ */ messageLimits({})

@@ -1,0 +1,51 @@
+/**
+ * `store.backup`: writes all replicated data into an empty storage.
+ */
+
+import { classes } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { confirmedOf } from '../../node/outbox/context'
+import { emptyLedger } from '../../node/outbox/ledger'
+import { encodeLedgerRecord, ledgerKey, outboxRecords } from '../../node/outbox/records'
+import type { Part } from '../../node/part'
+import { recordKey } from '../../node/replicated/disk'
+import { encodeLacks, lacksRecord } from '../../node/replicated/lacks'
+import { schemaRecord } from '../../node/schema/part'
+import { encode } from '../../replica/encode'
+import { deltaOf } from '../../replica/replica'
+import type { Storage } from '../adapter'
+import { StorageError } from '../adapter'
+import type { Plan } from '../plan'
+
+/** Writes the data of this state, as one record for each class, with its ledger and its outbox. */
+export async function backup(plan: Plan, state: NodeState, parts: readonly Part[], into: Storage): Promise<void> {
+  const records = classes.flatMap(of => {
+    const { ledger, follower } = state.outbox[of]
+    const pending = follower === undefined ? [] : outboxRecords({ of, type: plan[of] }, follower.outbox)
+    return [
+      { key: recordKey(of, 1), value: encode(plan[of], deltaOf(confirmedOf(state, of))) },
+      ...(follower || ledger !== emptyLedger ? [{ key: ledgerKey(of), value: encodeLedgerRecord(state, of) }] : []),
+      ...pending.map(({ key, value }) => ({ key, value })),
+    ]
+  })
+  if (state.schema !== undefined) {
+    // A page of the outbox keeps the bytes of the version that wrote it.
+    const hasPages = classes.some(of => state.outbox[of].follower?.outbox.pages.length)
+    const texts = new Set([...(hasPages ? state.schema.stored : []), state.schema.own.text])
+    records.unshift(...Array.from(texts, (text, i) => schemaRecord(i + 1, text)))
+  }
+  // Who opens the copy must know what it lacks.
+  const { partial } = state
+  if (partial.lacks.length > 0) records.push({ key: lacksRecord, value: encodeLacks(partial.lacks) })
+  records.push(...parts.flatMap(part => part.backup?.(state) ?? []))
+  const session = await into.open()
+  if (!('records' in session))
+    throw new StorageError('locked', `The storage ${into.label} is held by another store. Back up into a new one.`)
+  try {
+    if (session.records.size > 0 || session.damaged.length > 0)
+      throw new StorageError('failed', `The storage ${into.label} is not empty. Back up into a new one.`)
+    await session.write(records)
+  } finally {
+    await session.close()
+  }
+}

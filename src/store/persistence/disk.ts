@@ -1,0 +1,196 @@
+/**
+ * The writes of an instance: gathered while one is under way, one at a time, until one fails.
+ *
+ * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved. Left out:
+ * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
+ */
+import { isReliedOn } from '../../node/members'
+import type { RecordChange, StorageSession } from '../adapter'
+
+/** Lets undo histories keep records beside the node's, in the same atomic writes. */
+export interface UndoRecords {
+  /** What the storage held when it was opened. */
+  readonly found: Pick<StorageSession, 'records' | 'damaged'>
+  /** Adds to the next write, after which all that was put up to `token` is saved. */
+  collect?: (changes: Map<string, Uint8Array | undefined>, token: number) => void
+  /** Starts a write even if the node has nothing to save. */
+  readonly write: () => void
+}
+
+/** Receives the failure of a disk. */
+export interface DiskHost {
+  /** Called once, when a write has failed. */
+  readonly failed: () => void
+}
+
+type Changes = Map<string, Uint8Array | undefined>
+
+/** Writes to an open storage. Without one, a write is done at once: it is as safe as the process is. */
+export class Disk {
+  declare collect?: NonNullable<UndoRecords['collect']>
+  /** Why nothing is saved any more. */
+  failure: string | undefined
+  /** Resolves when the write that is under way has ended, well or not. */
+  writing: Promise<void> | undefined
+  #changes: Changes | undefined
+  #token: number | undefined
+  /** What is in the write under way, and up to which token. */
+  #under: { readonly changes: Changes; readonly upTo: number } | undefined
+  /** What the last write will have, once it is being prepared. */
+  #last: Changes | undefined
+  #latest = 0
+  /** True after a failure and after the last write. */
+  #isOver = false
+  #isReleased = false
+
+  /** @param node receives the token up to which all that was put will survive a crash. */
+  constructor(
+    readonly found: StorageSession | undefined,
+    private readonly node: { readonly saved: (token: number) => void },
+    private readonly host: DiskHost,
+  ) {}
+
+  /** Undefined without a storage. */
+  get undo(): UndoRecords | undefined {
+    return this.found && (this as UndoRecords)
+  }
+
+  /** Adds a record to the next write; undefined deletes it. `token` comes back with `saved`. */
+  put(key: string, value: Uint8Array | undefined, token: number): void {
+    if (this.#isOver) return
+    this.#token = this.#latest = token
+    if (this.found === undefined) return
+    this.#gathered().set(key, value)
+    if (isUrgent(key)) this.found.hurry?.()
+  }
+
+  /** Writes a record that is not the node's, no later than anything that is put after it. */
+  keep({ key, value }: RecordChange): void {
+    if (this.found === undefined) return
+    this.put(key, value, this.#latest)
+    this.flush()
+  }
+
+  write(): void {
+    if (this.#isOver || this.#isReleased) return
+    this.collect?.(this.#gathered(), this.#latest)
+    if (this.#gathered().size > 0) this.#token = this.#latest
+    this.flush()
+  }
+
+  /** Starts to write what was put since the last write. Does nothing while one is under way. */
+  flush(): void {
+    const { found } = this
+    const token = this.#token
+    const last = this.#last
+    if (token === undefined) return
+    this.collect?.(this.#gathered(), token)
+    if (found !== undefined && last === undefined) {
+      this.writing ??= this.#writeUpTo(found, token)
+      return
+    }
+    // The last write counts as done: a page that returns writes all that is not on the disk.
+    if (last !== undefined) for (const [key, value] of this.#gathered()) last.set(key, value)
+    this.#changes = this.#token = undefined
+    this.node.saved(token)
+  }
+
+  /** Returns true if nothing waits to be written. */
+  isIdle(): boolean {
+    return this.writing === undefined && this.#token === undefined
+  }
+
+  /** Releases the storage. */
+  async close(): Promise<void> {
+    this.#isReleased = true
+    await this.found?.close()
+  }
+
+  /** Releases it before returning, if the storage can do that. All that `gather` puts is in one last write then. */
+  closeNow(gather: () => void): void {
+    const { found } = this
+    const under = this.#under
+    if (this.#isOver) return
+    if (found?.closeNow === undefined) {
+      gather()
+      return
+    }
+    // Also what is under way: so this write is whole, whatever becomes of that one.
+    this.#last = new Map(under?.changes)
+    if (under !== undefined) this.node.saved(under.upTo)
+    this.flush()
+    // The node starts a class's next write only when the previous one is saved.
+    for (let done: number | undefined; done !== this.#latest; ) {
+      done = this.#latest
+      gather()
+      this.flush()
+    }
+    this.#isOver = true
+    found.closeNow(changesOf(this.#last))
+    this.#last = undefined
+  }
+
+  #gathered(): Changes {
+    this.#changes ??= new Map()
+    return this.#changes
+  }
+
+  async #writeUpTo(session: StorageSession, upTo: number): Promise<void> {
+    this.#under = { changes: this.#gathered(), upTo }
+    this.#changes = this.#token = undefined
+    try {
+      await session.write(changesOf(this.#under.changes))
+    } catch (error) {
+      this.failure = messageOf(error)
+      this.#isOver = true
+      this.#changes = this.#token = undefined
+    }
+    this.writing = this.#under = undefined
+    if (this.failure !== undefined) {
+      this.host.failed()
+      return
+    }
+    this.node.saved(upTo)
+    this.flush()
+  }
+}
+
+const changesOf = (changes: Changes): readonly RecordChange[] => Array.from(changes, ([key, value]) => ({ key, value }))
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+/** The record that a store writes and deletes to see whether a storage works again. */
+export const trialKey = 'trial'
+
+/** Returns true for the records that answers about strong and quorum data wait for. */
+export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
+
+/** Returns true for the records that a peer waits for: votes, results, the stop of a member, and a new rejection. */
+export const isUrgent = (key: string): boolean =>
+  isVote(key) || /^(eventual|causal)\/ledger$|^recovery\/report|^actions\//.test(key)
+
+const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
+
+/**
+ * What a node starts with. What members keep for each other is unreadable when it is damaged, never absent: a storage tells of no write that
+ * was not done, so it was acknowledged, and who has forgotten that must not answer as if there had been nothing.
+ */
+export function recordsOf(
+  session: StorageSession | undefined,
+): Pick<StorageSession, 'records' | 'damaged' | 'uncopiedId'> {
+  if (session === undefined) return nothing
+  const records = new Map(session.records)
+  const lost = session.damaged.filter(key => !records.has(key) && isReliedOn(key))
+  for (const key of lost) records.set(key, new Uint8Array())
+  const { damaged, uncopiedId } = session
+  return { records, damaged: damaged.filter(key => !lost.includes(key)), ...(uncopiedId && { uncopiedId }) }
+}
+
+/** Returns a record that holds a text as UTF-8. */
+export const textRecord = (key: string, text: string): RecordChange => ({ key, value: new TextEncoder().encode(text) })
+
+/** Reads such a record. Returns undefined if there is none. */
+export function textIn({ records }: StorageSession, key: string): string | undefined {
+  const bytes = records.get(key)
+  return bytes && new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+}

@@ -1,0 +1,83 @@
+/**
+ * Page lifecycle and network events, from the browser or from a test.
+ *
+ * `page-lifecycle.ts` reacts to them for the store. Transports receive them as `NetworkEvent`.
+ */
+import type { NetworkEvent } from '../adapter'
+
+/**
+ * A lifecycle or network event of the page.
+ *
+ * - `hide`: the user is leaving the page, perhaps permanently. Synchronous work still completes.
+ * - `freeze`: no code runs until the page is restored.
+ * - `show`: the page was restored from the back/forward cache.
+ * - `focus`: the window received the focus.
+ */
+export type PageEvent = 'hide' | 'freeze' | 'show' | 'focus' | NetworkEvent
+
+/** A source of page events. */
+export interface PageEvents {
+  /** Subscribes to page events, and returns an unsubscribe function. */
+  readonly subscribe: (listener: (event: PageEvent) => void) => () => void
+}
+
+/** What this needs of a window or a worker; Node has none of it. */
+export interface PageLike {
+  readonly document?: { readonly visibilityState: string }
+  addEventListener?(type: string, listener: (event: { readonly persisted?: boolean }) => void, isEarly?: boolean): void
+  removeEventListener?(
+    type: string,
+    listener: (event: { readonly persisted?: boolean }) => void,
+    isEarly?: boolean,
+  ): void
+}
+
+/** Where there is no page, as in Node. */
+export const noPage: PageEvents = { subscribe: () => () => {} }
+
+/** The events of a window. A worker has only those of the network, and Node none at all. */
+export function pageEvents(page: PageLike = globalThis as PageLike): PageEvents {
+  return page.addEventListener === undefined ? noPage : { subscribe: listener => follow(page, listener) }
+}
+
+function follow(page: PageLike, listener: (event: PageEvent) => void): () => void {
+  let isLeaving = false
+
+  function leave(): void {
+    if (!isLeaving) return
+    isLeaving = false
+    listener('hide')
+  }
+
+  const isHidden = (): boolean => page.document?.visibilityState === 'hidden'
+  const network = { online: () => listener('online'), offline: () => listener('offline') }
+  const listeners: { readonly [type: string]: (event: { readonly persisted?: boolean }) => void } = {
+    ...network,
+    focus: () => listener('focus'),
+    // Browsers hide a visible page right after this. Applications save drafts when it is hidden, which must still be sent.
+    pagehide() {
+      isLeaving = true
+      if (isHidden()) leave()
+      else setTimeout(leave, 0)
+    },
+    visibilitychange() {
+      if (isHidden()) leave()
+      else listener('visible')
+    },
+    freeze() {
+      leave()
+      listener('freeze')
+    },
+    pageshow({ persisted }) {
+      isLeaving = false
+      if (persisted === true) listener('show')
+    },
+  }
+  const heard = Object.entries(page.document === undefined ? network : listeners)
+  // The document is told that it is frozen; a window hears of it only on the way there.
+  const isEarly = (type: string): boolean => type === 'freeze'
+  for (const [type, hear] of heard) page.addEventListener?.(type, hear, isEarly(type))
+  return () => {
+    for (const [type, hear] of heard) page.removeEventListener?.(type, hear, isEarly(type))
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Tracks the first sync: a store has caught up once it has all that its first peer had on connecting.
+ */
+
+import { type CausalContext, contextLeq, countDots, emptyContext, subtractContexts } from '../../clocks/causal-context'
+import { classes, type DataClass } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { awaitsServer } from '../../node/outbox/queries'
+
+/** The progress of a store's first sync. */
+export interface FirstSync {
+  /** The peer or engine that the store is catching up with. Undefined until one responds. */
+  readonly from: string | undefined
+  /** The number of its writes that are known to be missing locally. */
+  readonly missing: number
+  /** True once the store has all data that the peer or engine had on connecting. */
+  readonly isDone: boolean
+}
+
+/** What a peer had of a class of data, and how much of it was missing when this replica had `seen`. */
+interface Wanted {
+  readonly had: CausalContext
+  readonly seen: CausalContext | undefined
+  readonly missing: number
+}
+
+/** The engines of a store. `caughtUpWith` returns the label of one whose stream was read to its end. */
+type Engines = { readonly caughtUpWith: () => string | undefined }
+
+/** Follows a first sync. */
+export class FirstSyncWatch {
+  #last: FirstSync
+  readonly #classes: readonly DataClass[]
+  #wanted: { [Of in DataClass]?: Wanted } | undefined
+
+  /**
+   * @param isAlone true without peers and a stream: then it is done.
+   * @param hasCausal false without causal fields: then no peer reports causal data.
+   */
+  constructor(isAlone: boolean, hasCausal: boolean) {
+    this.#last = { from: undefined, missing: 0, isDone: isAlone }
+    this.#classes = hasCausal ? classes : ['eventual']
+  }
+
+  /** Returns the progress after a batch of events. */
+  look(state: NodeState, engines?: Engines): FirstSync {
+    if (!this.#last.isDone) this.#last = this.#next(state, engines?.caughtUpWith())
+    if (this.#last.isDone) this.#wanted = undefined
+    return this.#last
+  }
+
+  /** Returns the same reference until something changes. */
+  #next(state: NodeState, read: string | undefined): FirstSync {
+    const last = this.#last
+    if (read !== undefined) return { from: read, missing: 0, isDone: true }
+    // A follower moves on to its next upstream.
+    const from = awaitsServer(state) || last.from === undefined ? (this.#firstHeard(state) ?? last.from) : last.from
+    if (from === undefined) return last
+    this.#wanted ??= {}
+    let missing = 0
+    for (const of of this.#classes) {
+      const { peers, replica } = state[of].sync
+      const { seen } = replica
+      const before = this.#wanted[of]
+      const peer = peers.get(from)
+      // A peer that has restarted may have lost writes, which would never arrive.
+      const isKept = before && (peer?.heardMs === undefined || contextLeq(before.had, peer.seen))
+      const had = isKept ? before.had : (peer?.seen ?? emptyContext())
+      // There are many looks for each message that arrives.
+      const now =
+        isKept && before.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
+      this.#wanted[of] = now
+      missing += now.missing
+    }
+    const isSame = from === last.from && missing === last.missing && missing > 0
+    return isSame ? last : { from, missing, isDone: missing === 0 }
+  }
+
+  /** The first peer that has said of all classes what it has. */
+  #firstHeard(state: NodeState): string | undefined {
+    const isHeard = (name: string) => this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
+    // Another tab does not count as the server, unless it reaches that.
+    const isSource = (name: string) => !awaitsServer(state) || name === state.outbox.upstream
+    return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && isHeard(name))
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Makes the status of a store from what its node and its disk know.
+ *
+ * Left out: telling anybody (`watchers.ts`). Nothing is computed before somebody asks for the first time.
+ */
+
+import { contextLeq, countDots, joinContexts } from '../../clocks/causal-context'
+import { classes, type DataClass } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { baseOf, confirmedOf, savedOf, shownOf } from '../../node/outbox/context'
+import { hasDots } from '../../node/outbox/ledger'
+import { awaitsServer, countPending, isConfirmedSynced, knownBy, reachesServer } from '../../node/outbox/queries'
+import { schemaStatus } from '../../node/schema/status'
+import { type NodeStatus, status as nodeStatus } from '../../node/status'
+import type { StructState } from '../../types/struct'
+import type { StoreContext } from '../context'
+import type { StoreEngines } from '../engines'
+import { labelOf, shownFields } from '../plan'
+import { versionsOf } from '../versions'
+import type { FirstSync } from './first-sync'
+import type { FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
+
+/** What a status is made from. */
+export interface ReportSource extends StoreContext {
+  readonly supervisor: { readonly storage: () => StorageStatus }
+  readonly engines: StoreEngines | undefined
+  readonly firstSync: () => FirstSync
+}
+
+/** A status, kept up to date. */
+export interface Report {
+  /** The status; the same reference until something is another; of when a peer was heard ten seconds count. */
+  readonly status: () => StoreStatus
+  /** Notes at which versions everything was saved, or synced. */
+  readonly settle: () => void
+}
+
+/** The newest version of a class that was saved as a whole, and that a peer had as a whole. */
+interface Marks {
+  saved?: StructState
+  synced?: StructState
+}
+
+/** Follows a store. */
+export function report(source: ReportSource): Report {
+  const marks: { readonly [Of in DataClass]: Marks } = { eventual: {}, causal: {} }
+  let last: StoreStatus | undefined
+  let lastKey: string | undefined
+
+  function settle(): void {
+    for (const of of classes) mark(marks[of], source, of)
+  }
+
+  function status(): StoreStatus {
+    settle()
+    const next = statusOf(source, marks, last?.peers)
+    const key = JSON.stringify(next)
+    if (key !== lastKey) last = next
+    lastKey = key
+    return last as StoreStatus
+  }
+
+  return { status, settle }
+}
+
+/**
+ * The first word of a peer makes a new status; after that one is worth it only now and then. Measured from what was said last, not in fixed
+ * steps: two clocks are never read at the same moment, and a peer heard at the edge of a step would be another with each look.
+ */
+function coarse(heardMs: number, saidMs: number | undefined): number {
+  return saidMs !== undefined && Math.abs(heardMs - saidMs) < 10_000 ? saidMs : heardMs
+}
+
+function mark(marks: Marks, source: ReportSource, of: DataClass): void {
+  const node = source.state()
+  const { peers } = node[of].sync
+  const replica = shownOf(node, of)
+  const state = replica.state as StructState
+  if (marks.saved !== state && contextLeq(replica.seen, savedOf(node, of))) marks.saved = state
+  if (marks.synced === state) return
+  const { follower } = node.outbox[of]
+  if (follower !== undefined && awaitsServer(node)) {
+    if (!isConfirmedSynced(node, of)) return
+    const [last, confirmed] = [marks.synced, baseOf(node, of).state as StructState]
+    const isPending =
+      follower.hasPending &&
+      !contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))
+    marks.synced = (hasDots(follower.provisional) ? isPending : follower.hasPending)
+      ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at]))
+      : state
+    return
+  }
+  let isSynced = source.relay?.isEqual()
+  const { names } = source.currentNode().peers
+  for (const [name, { seen }] of peers) {
+    if (!names.has(name)) continue
+    if (!contextLeq(seen, replica.seen)) return
+    isSynced ||= contextLeq(replica.seen, knownBy(node, of, name, seen))
+  }
+  if (isSynced) marks.synced = state
+}
+
+function statusOf(
+  source: ReportSource,
+  marks: { readonly [of in DataClass]: Marks },
+  said: StoreStatus['peers'] | undefined,
+): StoreStatus {
+  const { plan, refusals, rights } = source
+  const state = source.state()
+  const { members, isMember, isRemoved, peers, damaged, kept } = nodeStatus(state)
+  const needsUpgrade = (of: DataClass) =>
+    kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
+  const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
+  const data = shownFields(plan.local).map(({ label, of, at, type }): [string, FieldStatus] => {
+    const now = (shownOf(state, of).state as StructState)[at]
+    const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)
+    const { saved, synced } = marks[of]
+    return [
+      label,
+      { isSaved: isAsIn(saved), isSynced: synced !== undefined && isAsIn(synced), needsUpgrade: upgrades[of] },
+    ]
+  })
+  return {
+    replica: source.self(),
+    storage: source.supervisor.storage(),
+    firstSync: source.firstSync(),
+    server: { isConnected: reachesServer(state), pending: countPending(state, plan) },
+    members,
+    isMember,
+    isRemoved,
+    recovering: Object.fromEntries(state.voting.lost),
+    peers: peersOf(source, peers, said),
+    refused: refusals.reasons,
+    isRefusedForGood: refusals.isFinal(),
+    user: rights.grant?.user,
+    readOnly: rights.readOnly,
+    schema: schemaStatus(state, plan, versionsOf(plan).usedTranslator(), name => labelOf(plan, name)),
+    engines: source.engines?.status() ?? {},
+    data: Object.fromEntries(data),
+    damaged,
+    kept,
+  }
+}
+
+function peersOf(
+  source: ReportSource,
+  known: NodeStatus['peers'],
+  said: StoreStatus['peers'] = {},
+): StoreStatus['peers'] {
+  const { clock } = source
+  const { peers } = source.currentNode()
+  const state = source.state()
+  const ended = (name: string) => peers.known.get(name)?.ended
+  const sinceMs = clock.wallMs() - clock.monotonicMs()
+  const entries = [...new Set([...peers.names, ...known.keys(), ...state.members.members.filter(ended)])]
+    .sort()
+    .map((name): [string, PeerStatus] => {
+      const { behind, ahead, heardMs, needsUpgrade = false } = known.get(name) ?? {}
+      const end = ended(name)
+      // Neighbors that both reach the server exchange only their pending changes.
+      const isNeighbor = state.outbox.contacts.get(name)?.hello?.role === 'follower' && state.outbox.role === 'follower'
+      const link = peers.links.to(name)
+      // The node receives nothing while nothing changes, but the link does.
+      const lastMs =
+        heardMs === undefined
+          ? isNeighbor
+            ? link?.heardMs
+            : undefined
+          : Math.max(heardMs, link?.heardMs ?? end?.heardMs ?? 0)
+      return [
+        name,
+        {
+          isConnected: peers.names.has(name),
+          ended: end?.reason,
+          // Of a peer that the node has not met yet nothing is known, so it may lack everything.
+          behind: behind === undefined ? writesIn(state) : sumOf(behind),
+          isSlow: link?.outbound.isSlow ?? false,
+          ahead: sumOf(ahead),
+          heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, said[name]?.heardMs),
+          needsUpgrade,
+        },
+      ]
+    })
+  return Object.fromEntries(entries)
+}
+
+const writesIn = (state: NodeState): number => classes.reduce((sum, of) => sum + countDots(shownOf(state, of).seen), 0)
+
+function sumOf(dots: { readonly [of in DataClass]: number } | undefined): number {
+  return dots === undefined ? 0 : dots.eventual + dots.causal
+}
