@@ -1,48 +1,41 @@
-// `npm run check:wording [-- path…]`: fails if a page, a hover text or a message has a phrase that scripts/wording.mjs lists.
+// `npm run check:wording [-- path…]`: fails on the phrases, names and long lines that scripts/wording.mjs finds.
 
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { ensureBuilt } from './build.mjs'
 import { root } from './ensure-install.mjs'
 import { pages } from './fences.mjs'
-import { findInHover, findInMessages, findInProse, findReleases } from './wording.mjs'
+import { findInCode, findInHovers, findInProse, findInShell, findLongLines, findReleases } from './wording.mjs'
 
+process.chdir(root)
 const prefixes = process.argv.slice(2)
 const isWanted = path => prefixes.length === 0 || prefixes.some(prefix => path.startsWith(prefix))
-const read = path => readFileSync(join(root, path), 'utf8')
-const filesIn = (folder, ending) =>
-  readdirSync(join(root, folder), { recursive: true })
-    .filter(path => path.endsWith(ending))
-    .map(path => `${folder}/${path.replaceAll('\\', '/')}`)
-const commentsOf = code => [...code.matchAll(/(?<=^|\s)\/\*\*.*?\*\//gs)]
-const wordsOf = comment => comment.replace(/[\s*]+/g, ' ')
 
 let count = 0
-function report(path, text, found) {
-  for (const { index, problem } of found.sort((a, b) => a.index - b.index))
-    console.error(`${path}:${text.slice(0, index).split('\n').length}: ${problem}`)
-  count += found.length
-}
-
-for (const page of pages(root).filter(isWanted)) {
-  const text = read(page)
-  report(page, text, [...findInProse(text), ...findReleases(page, text)])
-}
-
-const sources = filesIn('src', '.ts').filter(isWanted)
-if (sources.length > 0) {
-  await ensureBuilt()
-  // A doc comment is a hover text if the published declarations have it.
-  const hovers = new Set(
-    filesIn('dist', '.d.cts').flatMap(path => commentsOf(read(path)).map(([text]) => wordsOf(text))),
-  )
-  for (const path of sources) {
-    const code = read(path)
-    const inHovers = commentsOf(code)
-      .filter(([text]) => hovers.has(wordsOf(text)))
-      .flatMap(({ 0: text, index }) => findInHover(text).map(found => ({ ...found, index: index + found.index })))
-    report(path, code, [...inHovers, ...findInMessages(code)])
+function check(paths, find) {
+  for (const path of paths.filter(isWanted)) {
+    const text = readFileSync(path, 'utf8')
+    for (const { index, problem } of find(path, text).sort((a, b) => a.index - b.index)) {
+      console.error(`${path}:${text.slice(0, index).split('\n').length}: ${problem}`)
+      count++
+    }
   }
+}
+
+const sources = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { encoding: 'utf8' })
+  .split('\n')
+  .filter(path => /\.[cm]?[jt]sx?$/.test(path) && existsSync(path))
+
+check(pages(root), (path, text) => [...findInProse(text), ...findReleases(path, text)])
+check(sources, (path, code) => [...findInCode(path, code), ...findLongLines(code)])
+check(['.ci/run'], (_, script) => [...findInShell(script), ...findLongLines(script)])
+if (isWanted('dist/')) {
+  await ensureBuilt()
+  const declarations = readdirSync('dist', { recursive: true }).filter(path => path.endsWith('.d.cts'))
+  check(
+    declarations.map(path => `dist/${path}`),
+    (_, text) => findInHovers(text),
+  )
 }
 
 if (count > 0) process.exitCode = 1

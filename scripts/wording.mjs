@@ -1,4 +1,4 @@
-// Finds unusual wording in the texts that users read: pages, hover texts and messages. CONTRIBUTING.md has the rules.
+// Finds unusual wording in pages, comments, messages, test titles and names. CONTRIBUTING.md has the rules.
 
 import ts from 'typescript'
 
@@ -16,13 +16,13 @@ const phrases = [
   ['(?:comes?|came|coming) back|ask(?:s|ed|ing)? again|anew', 'reconnect, retry, restart'],
   ['greet(?:s|ed)?', 'handshake'],
   ['the whole of it|what is new|gone', 'snapshot, delta, tombstone, removed'],
-  ['loose', 'pending'],
+  ['loose|owe[sd]?', 'pending'],
   ['bur(?:y|ies|ied)|(?:brings?|brought|bringing) back', 'mark as deleted, restore'],
   ['life|lives', 'instance, run'],
   ['judg(?:es?|ed|ing)', 'filter, check, authorize'],
   ['too old|young(?:er|est)?', 'stale, fresh'],
   [
-    'that which|of whom|as it comes|ha(?:s|ve) come to|for ever|under way|(?:is|are) another than',
+    'that which|whom|in vain|as it comes|ha(?:s|ve) come to|for ever|under way|(?:is|are) another than',
     'a plainer sentence',
   ],
 ].map(([pattern, instead]) => [new RegExp(`\\b(?:${pattern.replaceAll(' ', '\\s+')})\\b`, 'gi'), instead])
@@ -63,28 +63,102 @@ export function findReleases(page, markdown) {
   return [...findAll(text, commit), ...findAll(text, earlierRelease)]
 }
 
-/** Returns the problems of a doc comment. It must also start with a verb or a noun. */
-export function findInHover(comment) {
-  const text = comment.replace(/^\s*\/\*\*|^[ \t]*\*\/?/gm, marks => marks.replace(/\S/g, ' '))
-  const opening = /^\s*(What|Who|Whether)\b/.exec(text)?.[1]
+/** Returns the problems of a comment or a test title. No sentence may open like a question. */
+function findInSentences(text) {
+  const openings = proseOf(text).matchAll(/(?<=^\s*)(?:what|who|whether)\b|(?<=^\s*|\.\s+)(?:What|Who|Whether)\b/g)
   return [
-    ...(opening ? [{ index: 0, problem: `"${opening} …": start with a verb or a noun` }] : []),
+    ...[...openings].map(({ 0: word, index }) => ({ index, problem: `"${word} …": start with a verb or a noun` })),
     ...findInProse(text),
-    ...findAll(proseOf(text), commit),
   ]
 }
+
+const spaces = text => text.replace(/\S/g, ' ')
+const movedBy = (offset, found) => found.map(each => ({ ...each, index: offset + each.index }))
+
+/** Blanks the marks of a comment, and the lines that tools read. */
+const textOf = comment =>
+  comment.startsWith('/*')
+    ? comment.replace(/^\/\*+|^[ \t]*\*\/?/gm, spaces)
+    : comment.replace(/\/\/ (?:=>|#region).*/g, blank).replace(/^[ \t]*(?:\/\/|#)/gm, spaces)
+
+/** Returns the commits that the hover texts of a declaration file name. */
+export const findInHovers = declarations =>
+  [...declarations.matchAll(/\/\*\*.*?\*\//gs)].flatMap(({ 0: comment, index }) =>
+    movedBy(index, findAll(proseOf(textOf(comment)), commit)),
+  )
+
+/** Returns the problems in the comments of a shell script. */
+export const findInShell = script =>
+  [...script.matchAll(/(?:^[ \t]*#.*\n)+/gm)].flatMap(({ 0: comment, index }) =>
+    movedBy(index, findInSentences(textOf(comment))),
+  )
+
+const isText = node => ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)
 
 /** A literal without a space is a name, not a message. So is the name of a cache law, which programs may match. */
 const isMessage = text => text.includes(' ') && !text.startsWith('cache: ')
 
-/** Returns the problems in the string literals of a source. */
-export function findInMessages(code) {
-  const found = []
+function isTitle(node) {
+  const whole = ts.isStringLiteralLike(node) ? node : ts.findAncestor(node, ts.isTemplateExpression)
+  const call = whole?.parent
+  return call?.arguments?.[0] === whole && /^(?:test|it|describe)\b/.test(call?.getText())
+}
+
+const isDeclared = node =>
+  ts.isIdentifier(node) &&
+  node.parent.name === node &&
+  [
+    ts.isVariableDeclaration,
+    ts.isParameter,
+    ts.isFunctionDeclaration,
+    ts.isClassDeclaration,
+    ts.isInterfaceDeclaration,
+    ts.isTypeAliasDeclaration,
+  ].some(is => is(node.parent))
+
+/** Splits a source into comments, test titles, other literals and declared names. Adjacent line comments are one. */
+export function partsOf(path, code) {
+  const parts = []
+  let withoutLiterals = ''
   const visit = node => {
-    if ((ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) && isMessage(node.text))
-      found.push(...findInProse(node.text).map(({ problem }) => ({ index: node.getStart(), problem })))
+    const add = kind => parts.push({ kind, index: node.getStart(), end: node.end, text: node.text })
+    if (isText(node) || ts.isRegularExpressionLiteral(node) || ts.isJsxText(node))
+      withoutLiterals += code.slice(withoutLiterals.length, node.getStart()) + blank(node.getText())
+    if (isText(node)) add(isTitle(node) ? 'title' : 'literal')
+    else if (isDeclared(node)) add('name')
     ts.forEachChild(node, visit)
   }
-  visit(ts.createSourceFile('source.ts', code, ts.ScriptTarget.Latest, true))
-  return found
+  const options = { languageVersion: ts.ScriptTarget.Latest, jsDocParsingMode: ts.JSDocParsingMode.ParseNone }
+  visit(ts.createSourceFile(path, code, options, true))
+  withoutLiterals += code.slice(withoutLiterals.length)
+  const comments = /\/\*[\s\S]*?\*\/|\/\/(?<=^[ \t]*\/\/).*(?:\n[ \t]*\/\/.*)*|\/\/.*/gm
+  for (const { 0: text, index } of withoutLiterals.matchAll(comments))
+    parts.push({ kind: 'comment', index, end: index + text.length, text })
+  return parts
 }
+
+/** Words that no name of a variable, function or type may contain. */
+const unclearWord = /^(?:datum|tell|told|hear|say|said|owe|anew|kid|life|lives|judge|greet|bury|aside|retake)[sd]?$/i
+
+/** Public names stay, since programs import them. */
+const publicNames = ['Said']
+
+function findInName(name) {
+  const isUnclear = !publicNames.includes(name) && name.split(/(?=[A-Z])|[_\d]/).some(word => unclearWord.test(word))
+  return isUnclear ? [{ index: 0, problem: `"${name}": name the role, in the usual words of the field` }] : []
+}
+
+/** Returns the problems of a source file. Only literals of `src/` count as messages; elsewhere they are often data. */
+export function findInCode(path, code) {
+  const finders = {
+    comment: text => findInSentences(textOf(text)),
+    title: findInSentences,
+    name: findInName,
+    literal: text => (path.startsWith('src/') && isMessage(text) ? findInProse(text) : []),
+  }
+  return partsOf(path, code).flatMap(({ kind, index, text }) => movedBy(index, finders[kind](text)))
+}
+
+/** The formatter wraps neither comments nor strings. */
+export const findLongLines = code =>
+  [...code.matchAll(/^.{121,}/gmu)].map(({ index }) => ({ index, problem: 'over 120 characters: wrap the line' }))
