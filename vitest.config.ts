@@ -48,7 +48,10 @@ const native = Object.fromEntries(
   ['expo-crypto', 'expo-sqlite', 'react-native'].map(name => [name, here('./test/expo/native.ts')]),
 )
 
-/** Files that take seconds to start a database or a compiler, or to wait: only a deep run has them, or one that names them. */
+/**
+ * Files that take seconds to start a database or a compiler, or to wait: only a deep run has them, or one that names
+ * them.
+ */
 const slow = [
   'test/engine/postgres.test.ts',
   'test/flights/ledger.test.ts',
@@ -69,7 +72,10 @@ const searching = () =>
 /** Not for the cost tests, whose counts include the getters that this removes. */
 const plugins = [plainExports(here('./src/'))]
 
-/** What needs servers of others, processes that are killed, or a browser is a run of its own: `npm run test:servers` and so on. */
+/**
+ * What needs servers of others, processes that are killed, or a browser is a run of its own: `npm run test:servers` and
+ * so on.
+ */
 const apart = (name: string, options = {}) => ({
   extends: true as const,
   plugins,
@@ -109,7 +115,10 @@ const usual = {
   },
 }
 
-/** Files that count steps or bytes: they are alone in their process, which counts from its start (test/support/steps.ts). */
+/**
+ * Files that count steps or bytes: they are alone in their process, which counts from its start
+ * (test/support/steps.ts).
+ */
 const costs = {
   extends: true as const,
   test: { name: 'costs', include: ['test/**/*.cost.test.ts'], isolate: false, setupFiles: ['test/support/steps.ts'] },
@@ -122,8 +131,8 @@ export default defineConfig({
     // The machine is ours: the default leaves half of two cores idle. More workers cost more: each loads src/.
     maxWorkers: own === 'editors' ? 1 : '100%',
     sequence: { sequencer: Grouped },
-    // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time. Each core has a worker, so
-    // helper threads of the garbage collector would only wait for each other.
+    // Immutable data makes many short-lived objects, so a larger young generation saves a tenth of the time. Each core
+    // has a worker, so helper threads of the garbage collector would only wait for each other.
     execArgv: ['--max-semi-space-size=64', '--single-threaded-gc', '--require', here('./scripts/optimize-later.cjs')],
     // The runs of .ci/run share their compiled modules.
     experimental: cache === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: cache },
@@ -133,8 +142,8 @@ export default defineConfig({
     // So are servers that a test begins with, and what it waits for.
     hookTimeout: 120_000,
     expect: { poll: { timeout: 30_000 } },
-    // What is computed fails again, since seeds are fixed. What real time, sockets or processes did once is told (`retry x1`), and stops no
-    // landing; at a developer's desk it fails.
+    // What is computed fails again, since seeds are fixed. What real time, sockets or processes did once is told
+    // (`retry x1`), and stops no landing; at a developer's desk it fails.
     retry: process.env.CI === undefined ? 0 : 1,
     coverage: { provider: 'v8', include: ['src/**'], reportsDirectory: 'coverage' },
     projects: own === 'editors' ? editors : own !== undefined ? [apart(own)] : isSearch ? [usual] : [usual, costs],

@@ -1,5 +1,6 @@
-// `npm run bench -- all --write`: all parts behind docs/benchmarks.md, one after the other. A part that fails does not stop the others, and the
-// same command goes on where a run was stopped, as long as commit, day and options are the same.
+// `npm run bench -- all --write`: all parts behind docs/benchmarks.md, one after the other. A part that fails does not
+// stop the others, and the same command goes on where a run was stopped, as long as commit, day and options are the
+// same.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

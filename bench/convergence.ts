@@ -108,7 +108,9 @@ function editOne(type: Replicated<unknown>, game: Game, history: History, next: 
   known.add(history.updates.length - 1)
 }
 
-/** Any update to any replica: late, early, or once more. A protocol in causal order gets it once it has what it needs. */
+/**
+ * Any update to any replica: late, early, or once more. A protocol in causal order gets it once it has what it needs.
+ */
 function deliverOne(type: Replicated<unknown>, history: History, next: Random): void {
   if (history.updates.length === 0) return
   const number = below(next, history.updates.length)
@@ -185,7 +187,8 @@ function mapGame(map: MapShape<unknown>): Game {
         const found = map.get(doc, key)
         const values = written.get(key)
         if (found === undefined && values !== undefined && !deleted.has(key)) return `lost the key ${key}`
-        // Where a delete and a set were delivered apart, a register may stand at its initial value, as Meldkit documents.
+        // Where a delete and a set were delivered apart, a register may stand at its initial value, as Meldkit
+        // documents.
         if (found !== undefined && !values?.has(found) && !deleted.has(key)) return `made up the value ${found}`
       }
       return undefined

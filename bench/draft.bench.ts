@@ -1,7 +1,8 @@
 /**
  * Successive drafts of a document of 10,000 entries, beside plain Immer on the same as a Map and as an object.
  *
- * All three keep every version immutable; ours also makes the delta of each edit. `MELDKIT_EDITS=10000` for the full run.
+ * All three keep every version immutable; ours also makes the delta of each edit. `MELDKIT_EDITS=10000` for the full
+ * run.
  */
 import { enableMapSet, Immer } from 'immer'
 import { addWinsSet, change, draft, lwwRegister, orMap, replica, struct, view } from 'meldkit'

@@ -1,7 +1,7 @@
-// What a keystroke costs the store and the core of the bindings, without an editor: `npm run bench -- editing`.
-// Two stores in one process, each with storage and an undo history. Each keystroke is a message of its own, and is shown before the next.
-// All processor time counts, with garbage collection: for the author until the reader's store gets the bytes, then for the reader.
-// "edit" is the part that the author's key handler waits for, in elapsed time.
+// What a keystroke costs the store and the core of the bindings, without an editor: `npm run bench -- editing`. Two
+// stores in one process, each with storage and an undo history. Each keystroke is a message of its own, and is shown
+// before the next. All processor time counts, with garbage collection: for the author until the reader's store gets the
+// bytes, then for the reader. "edit" is the part that the author's key handler waits for, in elapsed time.
 
 import { causal, richDocument, text, weak } from 'meldkit'
 import { type Changes, carets, editable, richModel } from 'meldkit/edit'

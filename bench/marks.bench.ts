@@ -1,5 +1,6 @@
 /**
- * What a keystroke in a rich document of 100 KB costs, by the number of its marks: the edit, and then reading its effect.
+ * What a keystroke in a rich document of 100 KB costs, by the number of its marks: the edit, and then reading its
+ * effect.
  */
 import { change, type Replica, replica, richDocument, view } from 'meldkit'
 import { bench } from './harness'

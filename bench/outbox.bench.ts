@@ -1,6 +1,7 @@
 /**
- * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among 10,000 changes.
- * Client and server share one process. Each job gets a new one, so all times are cold. `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
+ * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among
+ * 10,000 changes. Client and server share one process. Each job gets a new one, so all times are cold.
+ * `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
 import { spawnSync } from 'node:child_process'
 import { addWinsSet, eventual, pnCounter, text } from 'meldkit'

@@ -1,6 +1,6 @@
 /**
- * What reads and writes by quorum cost beside the network: all work of the library for one operation, its replicas included, with
- * N = 3 and every answer given at once. By processor time, which other programs disturb least.
+ * What reads and writes by quorum cost beside the network: all work of the library for one operation, its replicas
+ * included, with N = 3 and every answer given at once. By processor time, which other programs disturb least.
  */
 import { type Outcome, operationId } from 'meldkit'
 import {
@@ -132,7 +132,10 @@ row(
   3,
 )
 row('quorum write of a stamp', timed(write), 5)
-row('quorum write after a query phase', timed(() => resultOf(drive(quorumWrite({ ...common(), write: writeAfter }), copies)))) // biome-ignore format: one line
+row(
+  'quorum write after a query phase',
+  timed(() => resultOf(drive(quorumWrite({ ...common(), write: writeAfter }), copies))),
+)
 
 const register = answering(() => abdReplica(''))
 const about = () => ({ id: newId(), configuration: current })
@@ -174,10 +177,13 @@ row('CASPaxos: change in two round trips', timed(prepared))
 hint = { counter }
 row('CASPaxos: change in one round trip, by the promise of the one before', timed(promised))
 counter = hint?.counter ?? 0
-row('CASPaxos: read', timed(() => {
-  const options = { system, proposer: `a#${newId()}`, hint: { counter }, isPromising: false }
-  counter = resultOf(drive(casRead<number>(newId(), options), acceptors)).hint.counter
-})) // biome-ignore format: one line
+row(
+  'CASPaxos: read',
+  timed(() => {
+    const options = { system, proposer: `a#${newId()}`, hint: { counter }, isPromising: false }
+    counter = resultOf(drive(casRead<number>(newId(), options), acceptors)).hint.counter
+  }),
+)
 
 console.log('The replicas of a key, nothing cached')
 for (const size of [5, 100, 1000]) {
@@ -209,5 +215,7 @@ for (const { name, extraPerThousand } of hedgings) {
   const hedged = (hedging: Hedging, read: WaitingRead) => hedge(policy, hedging, read)
   const ask = extraPerThousand === 0 ? alone : hedged
   const { p999, extras } = workload({ latencies: usual, count: 40_000, policy, ask, seed: 1 })
-  console.log(`  99.9th percentile ${(p999 / 1000).toFixed(1).padStart(6)} ms, ${((extras / 40_000) * 100).toFixed(2)} % more asks: ${name}`) // biome-ignore format: one line
+  console.log(
+    `  99.9th percentile ${(p999 / 1000).toFixed(1).padStart(6)} ms, ${((extras / 40_000) * 100).toFixed(2)} % more asks: ${name}`,
+  )
 }

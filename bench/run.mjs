@@ -1,5 +1,5 @@
-// `npm run bench`: installs the other libraries, bundles the part that is named, and starts it. README.md lists the parts.
-// Each runs in processes of its own, so that no benchmark runs on what another one compiled or left on the heap.
+// `npm run bench`: installs the other libraries, bundles the part that is named, and starts it. README.md lists the
+// parts. Each runs in processes of its own, so that no benchmark runs on what another one compiled or left on the heap.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'

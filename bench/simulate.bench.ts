@@ -1,6 +1,6 @@
 /**
- * How many schedules the simulator runs a second on one core, and how long the checkers take. By processor time, which other
- * programs disturb least; all seeds are fixed.
+ * How many schedules the simulator runs a second on one core, and how long the checkers take. By processor time, which
+ * other programs disturb least; all seeds are fixed.
  */
 import { addWinsSet } from 'meldkit'
 import {
@@ -46,7 +46,9 @@ function schedules(name: string, scenario: AnyScenario, count: number, goal?: nu
   })
   const rate = Math.round(count / seconds)
   const met = goal === undefined ? '' : ` (goal ${goal}${rate >= goal ? '' : ', missed'})`
-  console.log(`  ${String(rate).padStart(7)} schedules/s${met}, ${Math.round(messages / count)} messages and ${Math.round(steps / count)} steps each: ${name}`) // biome-ignore format: one line
+  console.log(
+    `  ${String(rate).padStart(7)} schedules/s${met}, ${Math.round(messages / count)} messages and ${Math.round(steps / count)} steps each: ${name}`,
+  )
 }
 
 console.log('Schedules, each drawn, run with all usual faults, and checked')

@@ -1,6 +1,6 @@
 /**
- * What synchronization costs beside network and disk: noting a change, and a stream of changes from one machine to another with
- * every message encoded and decoded. By processor time, which other programs disturb least.
+ * What synchronization costs beside network and disk: noting a change, and a stream of changes from one machine to
+ * another with every message encoded and decoded. By processor time, which other programs disturb least.
  */
 import { change, type Delta, pnCounter, type Replica, replica, sync, view } from 'meldkit'
 import { network } from '../test/sync/support/by-hand'
@@ -61,12 +61,24 @@ row(
   'change alone',
   timed(20_000, () => () => void changes(20_000)),
 )
-row('noted by a machine without peers', timed(20_000, () => {
-  const machine = sync({ type: Likes, delivery: 'causal' })
-  let { state } = machine.step(machine.initial, { ...now, kind: 'start', replica: replica(Likes, 'alice'), members: ['alice'], epoch: 1 })
-  return () => {
-    for (const event of made) state = machine.step(state, event).state
-  }
-})) // biome-ignore format: one line
+row(
+  'noted by a machine without peers',
+  timed(20_000, () => {
+    const machine = sync({ type: Likes, delivery: 'causal' })
+    let { state } = machine.step(machine.initial, {
+      ...now,
+      kind: 'start',
+      replica: replica(Likes, 'alice'),
+      members: ['alice'],
+      epoch: 1,
+    })
+    return () => {
+      for (const event of made) state = machine.step(state, event).state
+    }
+  }),
+)
 for (const delayMs of [0, 20])
-  row(`made, sent and joined elsewhere, at 100 a millisecond, messages after ${delayMs} ms`, timed(100_000, () => streamed(100_000, 100, delayMs))) // biome-ignore format: one line
+  row(
+    `made, sent and joined elsewhere, at 100 a millisecond, messages after ${delayMs} ms`,
+    timed(100_000, () => streamed(100_000, 100, delayMs)),
+  )

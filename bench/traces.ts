@@ -1,6 +1,6 @@
 /**
- * Recorded editing sessions, read from outside of the project, since they are data that it does not ship; where they are
- * absent, a session that `typing.ts` makes up stands in for the sequential ones, and the results say so.
+ * Recorded editing sessions, read from outside of the project, since they are data that it does not ship; where they
+ * are absent, a session that `typing.ts` makes up stands in for the sequential ones, and the results say so.
  *
  * The files are those of josephg/editing-traces, gzipped, in `sequential/` and `concurrent/` of the folder that
  * MELDKIT_TRACES names; without it, of ../shared/traces beside the project.

@@ -1,7 +1,12 @@
 // The code of docs/telemetry.md: a store that reports to an in-memory OpenTelemetry SDK.
 
 import { metrics, trace } from '@opentelemetry/api'
-import { AggregationTemporality, InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics' // biome-ignore format: one line
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics'
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base'
 
 const spans = new InMemorySpanExporter() // instead of an exporter for a collector

@@ -1,4 +1,5 @@
-// The code of docs/uses.md: seven use cases, each tested on concurrent peers. With an engine: `npm run uses -- --engine etcd`.
+// The code of docs/uses.md: seven use cases, each tested on concurrent peers. With an engine:
+// `npm run uses -- --engine etcd`.
 
 import { uses } from './uses/index'
 import { embedded } from './uses/places'

@@ -229,8 +229,8 @@ const ballotDescriptor: Ballot = {
 }
 
 /**
- * A poll in which each replica has one vote. Rows are kept forever, as in a `pnCounter`. A restarted replica has a new id and
- * can vote again, so a real poll would group votes by `replicaIdParts(id).name`.
+ * A poll in which each replica has one vote. Rows are kept forever, as in a `pnCounter`. A restarted replica has a new
+ * id and can vote again, so a real poll would group votes by `replicaIdParts(id).name`.
  */
 function ballot(): Ballot {
   return ballotDescriptor

@@ -1,13 +1,17 @@
 // Orders and writes the statements of one file so that a bundle compresses well.
 //
-// gzip looks back 32 KB, so code with the same words belongs side by side. And `f=e=>e.x,` is shorter than `function f(e){return e.x}`.
+// gzip looks back 32 KB, so code with the same words belongs side by side. And `f=e=>e.x,` is shorter than
+// `function f(e){return e.x}`.
 
 import { parseAst } from 'rollup/parseAst'
 import { reach } from './statements.mjs'
 
 const inFolder = (folder, ...lines) => lines.flatMap(line => line.split(' ')).map(start => folder + start)
 
-/** The starts of paths below src/, each next to those with similar code. The longest match counts, and `*` is the rest of a folder. */
+/**
+ * The starts of paths below src/, each next to those with similar code. The longest match counts, and `*` is the rest
+ * of a folder.
+ */
 const order = [
   ...inFolder('types/sequences/', 'span-tree run-index'),
   ...['core/collections/', 'clocks/'],
@@ -58,7 +62,9 @@ export function arrange(statements) {
   return [...placed].map(statement => ({ ...statement, text: withArrows(nodes.get(statement), statement.text) }))
 }
 
-/** A statement that calls something, or reads a property, may run any code that it reaches. Others only read variables. */
+/**
+ * A statement that calls something, or reads a property, may run any code that it reaches. Others only read variables.
+ */
 function neededToLoad(statement, node) {
   const running = nodesIn(node, /Function/)
   if (running.some(({ type }) => /Call|New|Member|Spread|Tagged/.test(type))) return [...reach([statement])]

@@ -1,8 +1,10 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
-// - The code is published as ES modules (scripts/link.mjs), for bundlers and for Node (*.node.js, dist/node/). `require` gets the same modules
-//   (scripts/common-js.cjs), so that a program that uses both has one copy of each class.
-// - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses the opposite.
+// - The code is published as ES modules (scripts/link.mjs), for bundlers and for Node (*.node.js, dist/node/).
+//   `require` gets the same modules (scripts/common-js.cjs), so that a program that uses both has one copy of each
+//   class.
+// - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses
+//   the opposite.
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -94,7 +96,8 @@ async function bundleDeclarations() {
     distName(name),
     join(declarations, source.replace(/^src\/(.*)\.ts$/, '$1.d.ts')),
   ])
-  // Bundling would drop the marks of the moved names, so these are added afterwards. Inferred types may still refer to the whole file.
+  // Bundling would drop the marks of the moved names, so these are added afterwards. Inferred types may still refer to
+  // the whole file.
   const shown = readFileSync(input.index, 'utf8').replace(/^\/\*\* @deprecated .*\nexport \* from .*\n/gm, '')
   input.index = join(dirname(input.index), 'index-shown.d.ts')
   writeFileSync(input.index, shown)
@@ -140,8 +143,8 @@ function writeOtherFormats() {
         `module.exports = require('${loader}')(() => require('./${basename(path)}.js'), '${path}.js')\n`,
       )
     }
-    // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES modules need their
-    // own import of them.
+    // fast-check and the editors declare their classes once for each module system, and the two do not mix. So ES
+    // modules need their own import of them.
     const types = readFileSync(join(output, `${name}.d.cts`), 'utf8')
     const isTwofold = name.startsWith('editor/') || /^import .* from '(fast-check|prosemirror-model|yjs)'/m.test(types)
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)

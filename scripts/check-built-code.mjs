@@ -7,7 +7,10 @@ import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
 
-/** Throws unless a store that declares none of the built-in types merges and forwards them all. `fileOf` finds an entry point. */
+/**
+ * Throws unless a store that declares none of the built-in types merges and forwards them all. `fileOf` finds an entry
+ * point.
+ */
 export async function checkBuiltTypes({ fileOf }) {
   const m = await import(pathToFileURL(fileOf('meldkit')))
   const { open } = await import(pathToFileURL(fileOf('meldkit/store')))
@@ -53,7 +56,9 @@ const [a, b] = [errorOf(() => replicaId('a@b')), errorOf(() => decode(pnCounter(
 const explained = await open({ likes: 1 }).catch(error => error.message)
 export default [a instanceof InvariantError && a.code, b instanceof DecodeError && b.code, a.message, b.message, explained]`
 
-/** Throws unless each kind of build has the messages that docs/errors.md promises. `folder` has the package installed. */
+/**
+ * Throws unless each kind of build has the messages that docs/errors.md promises. `folder` has the package installed.
+ */
 export async function checkBuiltMessages(folder) {
   const builds = [
     [true, { minify: true }],

@@ -1,11 +1,14 @@
-// Part of `npm run check:size`: what each editor binding adds to a page that has a store with its field, minified and gzipped.
-// The editor itself is left out. "all" includes the code that loads later. `--files` lists the sources.
+// Part of `npm run check:size`: what each editor binding adds to a page that has a store with its field, minified and
+// gzipped. The editor itself is left out. "all" includes the code that loads later. `--files` lists the sources.
 
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { root } from './ensure-install.mjs'
 
-/** The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for the textarea and 6,000 for the others. */
+/**
+ * The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for
+ * the textarea and 6,000 for the others.
+ */
 const budgets = [
   ['textarea', 'text', 7_500, 11_100],
   ['codemirror', 'text', 8_600, 11_000],

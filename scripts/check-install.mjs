@@ -1,6 +1,6 @@
-// `npm run check:install`: installs the package as users do, outside of the checkout, and runs the programs of README.md
-// there: as an ES module, as CommonJS, and as TypeScript, whose types are checked too. It also follows each link in the
-// README's table of primitives, and runs the first example of that guide.
+// `npm run check:install`: installs the package as users do, outside of the checkout, and runs the programs of
+// README.md there: as an ES module, as CommonJS, and as TypeScript, whose types are checked too. It also follows each
+// link in the README's table of primitives, and runs the first example of that guide.
 //
 // The git URL installs the last commit. The others install the files as they are. `--tarballs` leaves out the git URL,
 // which installs all development packages and builds again.

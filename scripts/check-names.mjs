@@ -12,8 +12,8 @@ const namesMax = 264
 const renamed = ['DatumAnswers']
 
 /**
- * Throws unless `meldkit`, as installed in `folder`, shows few names, and marks each moved one with its new entry point, where it has
- * no mark. Returns the number of names shown.
+ * Throws unless `meldkit`, as installed in `folder`, shows few names, and marks each moved one with its new entry
+ * point, where it has no mark. Returns the number of names shown.
  */
 export function checkNames(folder) {
   const marksOf = editorIn(folder)
@@ -29,7 +29,10 @@ export function checkNames(folder) {
   return shown
 }
 
-/** Returns a function that imports all names of an entry point, and maps each to its mark if the editor strikes it through. */
+/**
+ * Returns a function that imports all names of an entry point, and maps each to its mark if the editor strikes it
+ * through.
+ */
 function editorIn(folder) {
   const file = join(folder, 'user.mts')
   let text = ''

@@ -1,7 +1,7 @@
 // The first part of `npm run check:package`: packs what would be published into .reports/package.tgz, where publint and
-// arethetypeswrong look at it afterwards, unpacks it as an installed package, loads each of its entry points with both module
-// systems, as a user's program would, and follows the links of its pages. Then it checks the examples: those that the
-// pages name, those in hover texts, and the starter.
+// arethetypeswrong look at it afterwards, unpacks it as an installed package, loads each of its entry points with both
+// module systems, as a user's program would, and follows the links of its pages. Then it checks the examples: those
+// that the pages name, those in hover texts, and the starter.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// `npm run check:protocols -- --schedules 60000` and `npm run soak -- --minutes 10`: the protocols of src/quorum/ in the
-// simulator, and the known mistakes with them.
+// `npm run check:protocols -- --schedules 60000` and `npm run soak -- --minutes 10`: the protocols of src/quorum/ in
+// the simulator, and the known mistakes with them.
 
 import { runTs } from './run-ts.mjs'
 

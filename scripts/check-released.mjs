@@ -1,6 +1,6 @@
-// `npm run check:released`: programs written for each released version (a folder in test/released, named after its commit)
-// work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and runs them with their
-// `// =>` values. Its stores also sync with today's (released-mix.mjs).
+// `npm run check:released`: programs written for each released version (a folder in test/released, named after its
+// commit) work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and
+// runs them with their `// =>` values. Its stores also sync with today's (released-mix.mjs).
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -51,9 +51,9 @@ async function extract(commit, folder) {
 }
 
 /**
- * Three things may change: types may accept more than they did, the messages in reworded.json have their new text, and the
- * expressions in corrected.json have their new result. That file lists them by reason, then by example. An assertion has no
- * result, so it is listed with its replacement.
+ * Three things may change: types may accept more than they did, the messages in reworded.json have their new text, and
+ * the expressions in corrected.json have their new result. That file lists them by reason, then by example. An
+ * assertion has no result, so it is listed with its replacement.
  */
 function allowChanges(commit, folder) {
   const read = name => JSON.parse(ts.sys.readFile(join(root, 'test', 'released', commit, name)) ?? '{}')
@@ -69,7 +69,10 @@ function allowChanges(commit, folder) {
   }
 }
 
-/** Writes names.ts, which re-exports all that the version exported. The compiler finds missing types, and Node missing values. */
+/**
+ * Writes names.ts, which re-exports all that the version exported. The compiler finds missing types, and Node missing
+ * values.
+ */
 function writeNames(folder, paths) {
   const files = Object.values(paths).map(([path]) => join(folder, path))
   const program = ts.createProgram(files, { noLib: true, types: [] })
@@ -103,8 +106,8 @@ function compile(folder, options) {
 }
 
 /**
- * Runs names.ts, the examples that are single files and the demo of `npm start`, one after another in one process. The other folders
- * need servers or a browser, or take minutes. Returns the number of examples.
+ * Runs names.ts, the examples that are single files and the demo of `npm start`, one after another in one process. The
+ * other folders need servers or a browser, or take minutes. Returns the number of examples.
  */
 async function runExamples(folder) {
   const examples = ['examples', 'examples/which']

@@ -1,5 +1,5 @@
-// `npm run check:runtimes [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with better-sqlite3.
-// It tests what docs/runtimes.md lists.
+// `npm run check:runtimes [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with
+// better-sqlite3. It tests what docs/runtimes.md lists.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -19,7 +19,8 @@ const packages = ['bun@1.5.0', 'deno@2.9.6', 'workerd@1.20261211.1', 'better-sql
 const modules = installApart('runtimes', packages)
 assert.ok(modules, `Cannot install ${packages.join(', ')}. Is the package registry reachable?`)
 
-// Bun and Deno would follow the paths of our tsconfig.json to src/, so the programs run in a folder with a copy of the package.
+// Bun and Deno would follow the paths of our tsconfig.json to src/, so the programs run in a folder with a copy of the
+// package.
 const folder = mkdtempSync(join(tmpdir(), 'meldkit-runtimes-'))
 const children = new Set()
 process.on('exit', () => {
@@ -122,7 +123,10 @@ async function checkSync(url, otherUrl = url) {
   await (await stranger).close()
 }
 
-/** Kills the server once per round while a client writes. A round's `after` counts sales; without it, the server kills itself. */
+/**
+ * Kills the server once per round while a client writes. A round's `after` counts sales; without it, the server kills
+ * itself.
+ */
 async function checkKills(rounds, startServer) {
   const added = []
   let [sold, unknown] = [0, 0]

@@ -18,7 +18,9 @@ const searches = {
   nginx: ['guides/deployment.html#behind-a-proxy'],
   'How do I add a field?': ['guides/schema-evolution.html#add-a-field'],
 }
-/** Functions with an option and its type: from an interface, an inherited one, a destructured one and an inline type. */
+/**
+ * Functions with an option and its type: from an interface, an inherited one, a destructured one and an inline type.
+ */
 const options = {
   'meldkit/store/functions/open': ['storage', 'Storage'],
   'meldkit/quorum/functions/abdWrite': ['id', 'OperationId'],
@@ -78,8 +80,8 @@ try {
 }
 
 /**
- * Runs in the browser. Returns the pages that are wider than the window, and those with code that is wider than its box.
- * Loading each page would take minutes, so their content is put into the open one.
+ * Runs in the browser. Returns the pages that are wider than the window, and those with code that is wider than its
+ * box. Loading each page would take minutes, so their content is put into the open one.
  */
 function overflowing(contents) {
   const column = document.querySelector('.col-content')

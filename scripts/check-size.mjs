@@ -1,6 +1,7 @@
-// `npm run check:size`: what a page downloads until its store is open, changed and synced. Bundles two small applications from dist/ for
-// production, runs them in Chromium against a server, and adds up the scripts that the browser requests, each minified and gzipped.
-// The page's clock then runs for another minute, in which it must request nothing. `--files` lists the scripts.
+// `npm run check:size`: what a page downloads until its store is open, changed and synced. Bundles two small
+// applications from dist/ for production, runs them in Chromium against a server, and adds up the scripts that the
+// browser requests, each minified and gzipped. The page's clock then runs for another minute, in which it must request
+// nothing. `--files` lists the scripts.
 
 import { once } from 'node:events'
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -128,7 +129,8 @@ async function firstLoad({ type, add }, files) {
     const message = await page.evaluate('fail()')
     if (!message.endsWith('errors.md#argument')) throw new Error(`The page with ${type} has a full message: ${message}`)
     const first = new Map(loaded)
-    // In steps, so that the server answers heartbeats. The request after each step gives those of the timers the time to arrive.
+    // In steps, so that the server answers heartbeats. The request after each step gives those of the timers the time
+    // to arrive.
     for (let second = 0; second < 60; second++) {
       await page.clock.runFor(1000)
       await page.evaluate(() => fetch('/').then(response => response.text()))

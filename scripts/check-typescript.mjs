@@ -1,6 +1,6 @@
-// `npm run check:typescript`: the type tests of test/types, as a user's project that has installed the package,
-// under each TypeScript that we promise and the settings that change what types mean. Compilers other than the project's own come
-// from npm, into .generated/.
+// `npm run check:typescript`: the type tests of test/types, as a user's project that has installed the package, under
+// each TypeScript that we promise and the settings that change what types mean. Compilers other than the project's own
+// come from npm, into .generated/.
 
 import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -88,8 +88,9 @@ function writeProject() {
 }
 
 /**
- * The settings to try. Tests are compiled with each of them by every compiler, and in every combination by the fastest; the
- * declarations themselves once more without `skipLibCheck`, for ESM and CommonJS. The fastest also compiles the editors' examples.
+ * The settings to try. Tests are compiled with each of them by every compiler, and in every combination by the fastest;
+ * the declarations themselves once more without `skipLibCheck`, for ESM and CommonJS. The fastest also compiles the
+ * editors' examples.
  */
 function projects(version) {
   const crossed = version.startsWith('7') ? ['bundler-loose', 'nodenext-exact', 'bundler-editors'] : []

@@ -1,4 +1,5 @@
-// Where the browser for tests is: CHROMIUM_PATH, or the first of the usual names that is installed; undefined if none is.
+// Where the browser for tests is: CHROMIUM_PATH, or the first of the usual names that is installed; undefined if none
+// is.
 
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -12,7 +13,9 @@ export const installed = names =>
 export const chromium =
   process.env.CHROMIUM_PATH ?? installed(['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome'])
 
-/** Each window would load two pages for its address bar, which nobody sees and which cost a second of processor time. */
+/**
+ * Each window would load two pages for its address bar, which nobody sees and which cost a second of processor time.
+ */
 const addressBar = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup']
 
 /** What Playwright turns off on its own. Chromium reads only the last `--disable-features`, so ours must repeat it. */

@@ -1,14 +1,18 @@
 // Published as dist/shared/common-js.cjs: `require` of each entry point goes through it.
 //
-// Node requires ES modules itself since 20.19 and 22.12. Other CommonJS loaders refuse them, such as Jest's and those of older
-// versions. For these the published files are loaded as CommonJS: the build writes imports and exports in a few forms only, each
-// on lines of its own, and they are replaced here. Shipping them as CommonJS too would double the size of the code.
+// Node requires ES modules itself since 20.19 and 22.12. Other CommonJS loaders refuse them, such as Jest's and those
+// of older versions. For these the published files are loaded as CommonJS: the build writes imports and exports in a
+// few forms only, each on lines of its own, and they are replaced here. Shipping them as CommonJS too would double the
+// size of the code.
 
 const loaded = new Map()
 /** Under another name, since bundlers follow `require` itself and warn where it is called with a variable. */
 const here = module
 
-/** Returns what `native` does, which requires the ES module `file` of dist/, or the same module as CommonJS if that is refused. */
+/**
+ * Returns what `native` does, which requires the ES module `file` of dist/, or the same module as CommonJS if that is
+ * refused.
+ */
 module.exports = (native, file) => {
   try {
     return native()

@@ -1,5 +1,5 @@
-// Which engine has which property, from what tests said: `npm run test:servers -- --write` keeps the results of a run in
-// docs/engines/conformance.json, and scripts/tables.mjs makes the table of docs/engines.md of them.
+// Which engine has which property, from what tests said: `npm run test:servers -- --write` keeps the results of a run
+// in docs/engines/conformance.json, and scripts/tables.mjs makes the table of docs/engines.md of them.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -17,7 +17,10 @@ export const triedEngines = {
   memcached: { title: 'memcached', files: ['memcached'], program: 'memcached' },
 }
 
-/** What holds, and the laws of engines that say so; `tests` are further tests, by their titles. An engine has it when all that it was asked for passed. */
+/**
+ * What holds, and the laws of engines that say so; `tests` are further tests, by their titles. An engine has it when
+ * all that it was asked for passed.
+ */
 export const properties = [
   {
     name: 'correct outcome by the deadline',

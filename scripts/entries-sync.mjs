@@ -1,5 +1,5 @@
-// Part of `npm run fix`: writes the entry points of scripts/entries.mjs into the two files that cannot import them. With `--check` it
-// writes nothing and fails when a file differs.
+// Part of `npm run fix`: writes the entry points of scripts/entries.mjs into the two files that cannot import them.
+// With `--check` it writes nothing and fails when a file differs.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// The one list of entry points. The build, vitest, TypeDoc and knip read it; `npm run fix` writes it into package.json and
-// tsconfig.json (scripts/entries-sync.mjs).
+// The one list of entry points. The build, vitest, TypeDoc and knip read it; `npm run fix` writes it into package.json
+// and tsconfig.json (scripts/entries-sync.mjs).
 
 /** The source of each entry point, by the name that users import. */
 export const entries = {
@@ -63,14 +63,19 @@ export const command = 'src/lab/cli/main.ts'
 /** Returns the path of an entry point in dist/, without an ending. */
 export const distName = name => (name === 'meldkit' ? 'index' : name.slice('meldkit/'.length))
 
-/** The same for Node. The file stands beside that for bundlers, since programs find the package's folder from its path. */
+/**
+ * The same for Node. The file stands beside that for bundlers, since programs find the package's folder from its path.
+ */
 export const nodeName = name => `${distName(name)}.node`
 
 /** Returns an object with the key and value that `pairOf` returns for each entry point. */
 export const mapEntries = pairOf =>
   Object.fromEntries(Object.entries(entries).map(([name, source]) => pairOf(name, source)))
 
-/** The packages that these import are published as ES modules only, so older loaders and compilers cannot `require` them. */
+/**
+ * The packages that these import are published as ES modules only, so older loaders and compilers cannot `require`
+ * them.
+ */
 export const onlyEs = [
   'meldkit/document/html',
   'meldkit/document/markdown',

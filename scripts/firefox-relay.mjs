@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// Playwright starts this program in place of Firefox. It starts Firefox, and relays the WebDriver BiDi messages between the two.
-// Playwright sets up features that Firefox ESR lacks, and gives up if one is missing. The tests need none of them.
+// Playwright starts this program in place of Firefox. It starts Firefox, and relays the WebDriver BiDi messages between
+// the two. Playwright sets up features that Firefox ESR lacks, and gives up if one is missing. The tests need none of
+// them.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

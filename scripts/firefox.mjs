@@ -5,7 +5,9 @@ import { installed } from './chromium.mjs'
 
 export const firefox = process.env.FIREFOX_PATH ?? installed(['firefox-esr', 'firefox'])
 
-/** Playwright writes these into each new profile, after its own, which turn off updates, telemetry and safe browsing. */
+/**
+ * Playwright writes these into each new profile, after its own, which turn off updates, telemetry and safe browsing.
+ */
 const offline = {
   // No name is resolved, not even `localhost`. That also stops services that are not listed here.
   'network.dns.disabled': true,

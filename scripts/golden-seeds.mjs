@@ -1,6 +1,6 @@
-// `npm run check:engines`: runs the golden seeds of the simulator on every JavaScript engine at hand and compares the hashes of
-// their traces with those that the project keeps. Node of other versions comes from npm, into .generated/; Chromium is used
-// where it is installed. With --update it writes the hashes anew.
+// `npm run check:engines`: runs the golden seeds of the simulator on every JavaScript engine at hand and compares the
+// hashes of their traces with those that the project keeps. Node of other versions comes from npm, into .generated/;
+// Chromium is used where it is installed. With --update it writes the hashes anew.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -67,9 +67,26 @@ function onChromium(path) {
     `<!doctype html><meta charset="utf-8"><pre id="out"></pre><script type="module">${code}</script>\n`,
   )
   const profile = join(folder, 'profile')
-  const quiet = ['--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync', '--disable-quic'] // biome-ignore format: one line
-  const options = ['--headless', '--no-sandbox', '--disable-gpu', ...quiet, `--user-data-dir=${profile}`, '--virtual-time-budget=600000'] // biome-ignore format: one line
-  const run = spawnSync(path, [...options, '--dump-dom', `file://${page}`], { encoding: 'utf8', maxBuffer: 1 << 26, timeout: 120_000 }) // biome-ignore format: one line
+  const quiet = [
+    '--no-first-run',
+    '--disable-background-networking',
+    '--disable-component-update',
+    '--disable-sync',
+    '--disable-quic',
+  ]
+  const options = [
+    '--headless',
+    '--no-sandbox',
+    '--disable-gpu',
+    ...quiet,
+    `--user-data-dir=${profile}`,
+    '--virtual-time-budget=600000',
+  ]
+  const run = spawnSync(path, [...options, '--dump-dom', `file://${page}`], {
+    encoding: 'utf8',
+    maxBuffer: 1 << 26,
+    timeout: 120_000,
+  })
   rmSync(profile, { recursive: true, force: true })
   const text = /<pre id="out">([^<]*)<\/pre>/.exec(run.stdout ?? '')?.[1] ?? ''
   return parse(path, { ...run, stdout: text })
@@ -85,7 +102,10 @@ function parse(path, { stdout, stderr, status }) {
   }
 }
 
-/** Another Node, installed once for all checks; undefined where the registry cannot be reached or has none for this machine. */
+/**
+ * Another Node, installed once for all checks; undefined where the registry cannot be reached or has none for this
+ * machine.
+ */
 function nodeOf(version) {
   const name = `node-${process.platform}-${process.arch}`
   const modules = installApart('node', [`${name}@${version}`])

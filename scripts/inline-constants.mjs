@@ -1,5 +1,6 @@
-// Replaces each use of a top-level number or short string by its value, as TypeScript does for a `const enum`: `32 /* nodeMax */`.
-// A call of a function that only returns a top-level constant becomes that constant: `nothing /* emptyContext() */`.
+// Replaces each use of a top-level number or short string by its value, as TypeScript does for a `const enum`:
+// `32 /* nodeMax */`. A call of a function that only returns a top-level constant becomes that constant:
+// `nothing /* emptyContext() */`.
 //
 // esbuild does not do that across files, and no bundler can for lazy modules, which get their constants as arguments.
 
@@ -51,7 +52,10 @@ function literalOf({ name }, parent, values) {
   return `${parent.shorthand ? `${name}: ` : ''}${value < 0 ? `(${literal})` : literal}`
 }
 
-/** Returns the name of the constant by the name of each function that only returns it, also through another such function. */
+/**
+ * Returns the name of the constant by the name of each function that only returns it, also through another such
+ * function.
+ */
 function gettersIn({ body }, assigned) {
   const constants = new Set(body.flatMap(({ declarations = [] }) => declarations.map(({ id }) => id.name)))
   const returned = new Map()

@@ -1,5 +1,5 @@
-// Packages that the project itself cannot have, such as an older version of one that it has: each set is installed once, into a
-// folder of .generated/.
+// Packages that the project itself cannot have, such as an older version of one that it has: each set is installed
+// once, into a folder of .generated/.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,8 +1,10 @@
-// Writes each module behind an `import()` as one function without imports, which gets what it shares with `open` as arguments.
+// Writes each module behind an `import()` as one function without imports, which gets what it shares with `open` as
+// arguments.
 //
-// Bundlers put shared code into the application's entry chunk. A module that imports from there cannot run while that chunk waits in a
-// top-level `await open(…)`, so the page would hang (Rollup 4.60, and with it Vite 7). And esbuild would move code into the first load
-// that both a lazy module and an entry point reach. The price: such code is published once for each module that needs it.
+// Bundlers put shared code into the application's entry chunk. A module that imports from there cannot run while that
+// chunk waits in a top-level `await open(…)`, so the page would hang (Rollup 4.60, and with it Vite 7). And esbuild
+// would move code into the first load that both a lazy module and an entry point reach. The price: such code is
+// published once for each module that needs it.
 
 import { reach, textOfAll } from './statements.mjs'
 
@@ -20,13 +22,15 @@ const singleName = '$single'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
- * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it `loads` in turn.
- * `published` are the statements that entry points need, and `loaded` those of them that lazy code takes as arguments.
+ * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it
+ * `loads` in turn. `published` are the statements that entry points need, and `loaded` those of them that lazy code
+ * takes as arguments.
  *
- * The modules that a store loads share hundreds of names. They all take one array from `$shared`, which this adds to the program.
+ * The modules that a store loads share hundreds of names. They all take one array from `$shared`, which this adds to
+ * the program.
  *
- * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the published code and is
- * passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
+ * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the
+ * published code and is passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
  */
 export function lazyModules({ statements, declared, exportsOf, open, published }, loaded) {
   const exportedBy = source => [...exportsOf.get(source).values()].map(local => declared.get(local))
@@ -84,8 +88,8 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
 }
 
 /**
- * Makes all copies of some constants one value: the first copy that runs registers it. So a page only loads those that it uses itself.
- * Returns the statement of the registry.
+ * Makes all copies of some constants one value: the first copy that runs registers it. So a page only loads those that
+ * it uses itself. Returns the statement of the registry.
  */
 function addSingles(singles, statements, declared) {
   const text = `var ${singleName} = /* @__PURE__ */ ((values) => (key, value) => values[key] ??= value)([]);`

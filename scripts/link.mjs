@@ -35,8 +35,11 @@ function programOf(code) {
   return { ...program, roots, open, published: reach([...roots.values()].flat()) }
 }
 
-/** All that a store needs of these folders shares one file. `core/base` stays apart, since small entry points need only that. */
-const primitives = /^src\/(core\/(collections|clock|codec)|types|replica)\//
+/**
+ * All that a store needs of these folders shares one file. `core/base` stays apart, since small entry points need only
+ * that.
+ */
+const primitives = /^src\/(core\/collections|clocks|codec|types|replica|views)\//
 
 /** These entry points work only on a store, so the page has the kernel anyway. */
 const besideStore = /^meldkit\/(document|import)\b/
@@ -44,7 +47,8 @@ const besideStore = /^meldkit\/(document|import)\b/
 /**
  * Many small files, which a bundler can move out of the first load one by one, and code that compresses well.
  *
- * Bundlers keep the order of files, and related code compresses better side by side. So the `kernel`, which `open` needs, is split less.
+ * Bundlers keep the order of files, and related code compresses better side by side. So the `kernel`, which `open`
+ * needs, is split less.
  */
 function forBundlers(program) {
   const { statements, declared, roots, open, published } = program
@@ -78,8 +82,8 @@ function forBundlers(program) {
 const standalone = ['meldkit/clocks', 'meldkit/collections', 'meldkit/quorum']
 
 /**
- * A few large files, since Node takes a millisecond or two for each. Functions stay declarations: V8 only skims those until they are
- * called, while it parses each arrow function of a module in full. Messages have no short form.
+ * A few large files, since Node takes a millisecond or two for each. Functions stay declarations: V8 only skims those
+ * until they are called, while it parses each arrow function of a module in full. Messages have no short form.
  */
 function forNode(program) {
   const { statements, declared, roots, published } = program
@@ -107,7 +111,10 @@ function forNode(program) {
   return modulesOf(files, later, 'node/', declared, withShortLocals)
 }
 
-/** Shortens the names inside function declarations, which Node then parses a tenth faster. Their own names stay, for stack traces. */
+/**
+ * Shortens the names inside function declarations, which Node then parses a tenth faster. Their own names stay, for
+ * stack traces.
+ */
 function withShortLocals(statements) {
   const isFunction = ({ text }) => text.startsWith('function ')
   const functions = statements.filter(isFunction)
@@ -116,7 +123,10 @@ function withShortLocals(statements) {
   return [{ source: 'Functions', text: code }, ...statements.filter(statement => !isFunction(statement))]
 }
 
-/** Groups the statements by their key, without those whose key is empty. Groups by the roots that need them form no cycles. */
+/**
+ * Groups the statements by their key, without those whose key is empty. Groups by the roots that need them form no
+ * cycles.
+ */
 function groupsOf(statements, keyOf) {
   const groups = new Map()
   for (const statement of statements) {
@@ -156,7 +166,10 @@ function checkOrder(file, checked, importers = []) {
   checked.add(file)
 }
 
-/** Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it: text()". */
+/**
+ * Gives a public function its name back if the compiler has numbered it: error messages quote it, as in "Call it:
+ * text()".
+ */
 function keepName(statement, local, name) {
   if (local === name || !statement.text.startsWith(`function ${local}(`)) return
   const rest = statement.text.slice(`function ${local}`.length)

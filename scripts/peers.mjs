@@ -1,6 +1,9 @@
-// The versions of optional peer dependencies that scripts/check-peers.mjs runs. docs/imports.md lists the oldest ones for users.
+// The versions of optional peer dependencies that scripts/check-peers.mjs runs. docs/imports.md lists the oldest ones
+// for users.
 
-/** The Lexical binding uses private fields, so it supports only these versions: the last release of each minor version. */
+/**
+ * The Lexical binding uses private fields, so it supports only these versions: the last release of each minor version.
+ */
 export const lexicals = ['0.38.2', ...Array.from({ length: 15 }, (_, i) => `0.${39 + i}.0`)]
 
 /** The oldest supported version of each peer, by the entry point that needs it. */

@@ -1,4 +1,5 @@
-// Runs stores of a released version together with those of dist/, over connections and over an engine. Part of `npm run check:released`.
+// Runs stores of a released version together with those of dist/, over connections and over an engine. Part of
+// `npm run check:released`.
 
 import { deepStrictEqual, match, rejects } from 'node:assert'
 import { join } from 'node:path'
@@ -162,7 +163,10 @@ async function asClients(m, serving, other) {
   await exchange(stores, ['agreed', 'voted'], async () => [await other('late', late)])
 }
 
-/** A client that is updated before its server can use strong fields. Its other changes arrive once the server is updated. */
+/**
+ * A client that is updated before its server can use strong fields. Its other changes arrive once the server is
+ * updated.
+ */
 async function beforeServer(m, old, now) {
   const [{ server, a, b }, storage] = [star(m, ['a', 'b']), m.memoryStorage()]
   const before = await old('server', { ...server, storage })

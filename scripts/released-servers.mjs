@@ -43,7 +43,10 @@ async function roomServer(m, storage) {
   return { store: await server.open('shop'), url: `ws://127.0.0.1:${server.address().port}/shop`, close: server.close }
 }
 
-/** Two clients edit, have a change rejected, outlast a restart of their server, and reload. Every change must count once. */
+/**
+ * Two clients edit, have a change rejected, outlast a restart of their server, and reload. Every change must count
+ * once.
+ */
 async function day(serve, serving, m) {
   const disk = serving.memoryStorage()
   let server = await serve(serving, disk)

@@ -14,8 +14,8 @@ export async function runTs(file, args, cwd = root, nodeArgs = []) {
 }
 
 /**
- * Runs files one after another, each in a process of its own, until one fails; `begin` is called before each. Gives the last exit code. They
- * are bundled at once, which takes little longer than for one.
+ * Runs files one after another, each in a process of its own, until one fails; `begin` is called before each. Gives the
+ * last exit code. They are bundled at once, which takes little longer than for one.
  */
 export async function runEachTs(files, begin) {
   return bundled(files, outfiles => {

@@ -1,4 +1,5 @@
-// `npm run servers`: starts real servers, see scripts/servers/main.ts. In this very process, so that a signal reaches who must hear it.
+// `npm run servers`: starts real servers, see scripts/servers/main.ts. In this very process, so that a signal reaches
+// who must hear it.
 
 import { ensureInstall, root } from './ensure-install.mjs'
 import { importTs } from './run-ts.mjs'

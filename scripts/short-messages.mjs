@@ -1,14 +1,18 @@
 // Gives error messages a short form for production bundles. docs/errors.md describes it.
 //
-// A message becomes `$isShort ? $short(code, …values) : message`. Both names come from `#messages`, which `imports` in package.json maps
-// to one of three files by condition. The flag is a constant there, so a bundler drops the other branch, and dist/ needs no second copy.
+// A message becomes `$isShort ? $short(code, …values) : message`. Both names come from `#messages`, which `imports` in
+// package.json maps to one of three files by condition. The flag is a constant there, so a bundler drops the other
+// branch, and dist/ needs no second copy.
 
 import { parseAst } from 'rollup/parseAst'
 
 /** No page downloads this code, or its messages are its results. */
 const keepsMessages = /^src\/(lab|planner|rooms|testing|adapters\/engine)\//
 
-/** The codes of a `DecodeError` that only damaged input causes. The others tell the user what to change, so they keep their message. */
+/**
+ * The codes of a `DecodeError` that only damaged input causes. The others tell the user what to change, so they keep
+ * their message.
+ */
 const damageCodes = ['checksum', 'malformed', 'non-canonical', 'truncated']
 
 const moduleWith = isShort => `// Chosen by \`imports\` in package.json. docs/errors.md describes short messages.
@@ -59,8 +63,8 @@ function addImports(statement, names, declared) {
 }
 
 /**
- * Puts the functions and literals that only full messages need behind the flag. esbuild folds the flag after it has dropped unused code,
- * so it would keep them. `roots` are the statements that entry points export.
+ * Puts the functions and literals that only full messages need behind the flag. esbuild folds the flag after it has
+ * dropped unused code, so it would keep them. `roots` are the statements that entry points export.
  */
 export function hideHelpers(published, roots, declared) {
   const needed = new Set([...roots, ...[...published].filter(({ text }) => /^var \w+ = \/\* @__PURE__/.test(text))])
@@ -74,7 +78,10 @@ export function hideHelpers(published, roots, declared) {
   }
 }
 
-/** Returns each literal message in a syntax tree, with its `code`, and its `values` if it is `explained`. That of a `DecodeError` has no code. */
+/**
+ * Returns each literal message in a syntax tree, with its `code`, and its `values` if it is `explained`. That of a
+ * `DecodeError` has no code.
+ */
 function sitesIn(node) {
   if (typeof node !== 'object' || node === null) return []
   const inner = Object.values(node).flatMap(sitesIn)

@@ -28,8 +28,8 @@ export async function compile(lazy = []) {
 }
 
 /**
- * Returns the top-level statements with the statements that each one `needs`, what declares each name, and for each entry point and lazy
- * module the local name of each export.
+ * Returns the top-level statements with the statements that each one `needs`, what declares each name, and for each
+ * entry point and lazy module the local name of each export.
  */
 export function parse(code) {
   const statements = []
@@ -94,8 +94,8 @@ export function assignedIn(node, names = new Set()) {
 }
 
 /**
- * Returns the code of a statement, with a computed constant marked as pure. Otherwise bundlers keep a constant such as `f(a.b)`, and all
- * that it needs, in every application that uses its file.
+ * Returns the code of a statement, with a computed constant marked as pure. Otherwise bundlers keep a constant such as
+ * `f(a.b)`, and all that it needs, in every application that uses its file.
  */
 function textOf(node, code) {
   const { init } = node.declarations?.[0] ?? {}

@@ -1,4 +1,5 @@
-// `npm run test:react`: the tests of the hooks with React 18, since `npm test` runs them with the React that the project has.
+// `npm run test:react`: the tests of the hooks with React 18, since `npm test` runs them with the React that the
+// project has.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,12 +1,11 @@
-// `npm test`: installs when needed, runs vitest with a known seed, and ends with the line `N passed, N failed, N skipped`.
-// `--random` takes a random seed and prints it; MELDKIT_SEED repeats such a run.
+// `npm test`: installs when needed, runs vitest with a known seed, and ends with the line
+// `N passed, N failed, N skipped`. `--random` takes a random seed and prints it; MELDKIT_SEED repeats such a run.
 // `--all` searches deeper, and `--long` for hours (test/support/depth.ts); `--searches` leaves out the files that do
-// the same at every depth. `--slow` runs only the files with tests that `npm test` skips.
-// `--servers` runs test/servers instead, against real servers; it skips those that are not installed, unless REQUIRE_SERVERS=1;
-// with `--write` it keeps what engines have shown for the table of docs/engines.md.
-// `--processes` runs test/processes, which starts and kills processes; `--browser` runs test/browser in Chromium and Firefox, and skips
-// a missing one, unless REQUIRE_BROWSER=1. `--editors` does the same for test/editors.
-// Other arguments go to vitest.
+// the same at every depth. `--slow` runs only the files with tests that `npm test` skips. `--servers` runs test/servers
+// instead, against real servers; it skips those that are not installed, unless REQUIRE_SERVERS=1; with `--write` it
+// keeps what engines have shown for the table of docs/engines.md. `--processes` runs test/processes, which starts and
+// kills processes; `--browser` runs test/browser in Chromium and Firefox, and skips a missing one, unless
+// REQUIRE_BROWSER=1. `--editors` does the same for test/editors. Other arguments go to vitest.
 
 import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'

@@ -11,7 +11,10 @@ export interface Folder {
   readonly packages?: Readonly<Record<string, string>>
   /** Whether clocks, timers, randomness and input or output are allowed. */
   readonly impure?: true
-  /** Files that may have a class with methods: a server has one for each document, and closures would take several times the memory. Private fields and subclasses need one too. */
+  /**
+   * Files that may have a class with methods: a server has one for each document, and closures would take several times
+   * the memory. Private fields and subclasses need one too.
+   */
   readonly classes?: readonly string[]
 }
 

@@ -31,7 +31,14 @@ describe('claims in examples', () => {
   })
 
   test('maps, sets and their facades are compared as JSON would show them', () => {
-    const facade = { size: 1, has: () => true, get: () => 1, *[Symbol.iterator]() { yield ['a', 1] } } // biome-ignore format: one line
+    const facade = {
+      size: 1,
+      has: () => true,
+      get: () => 1,
+      *[Symbol.iterator]() {
+        yield ['a', 1]
+      },
+    }
     expect(plain(new Map([['a', new Set([1])]]))).toEqual({ a: [1] })
     expect(plain(facade)).toEqual({ a: 1 })
     expect(plain(new Uint8Array([1, 2]))).toEqual([1, 2])

@@ -1,4 +1,5 @@
-// The entry points of scripts/entries.mjs. What needs the build is in `npm run check:package` and `npm run check:released`.
+// The entry points of scripts/entries.mjs. What needs the build is in `npm run check:package` and
+// `npm run check:released`.
 
 import { spawnSync } from 'node:child_process'
 import * as main from 'meldkit'

@@ -1,4 +1,7 @@
-/** Edits a second through a JetStream stream that three servers keep: gathered by a store, and one message for each edit. */
+/**
+ * Edits a second through a JetStream stream that three servers keep: gathered by a store, and one message for each
+ * edit.
+ */
 import { jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import { change, encode, eventual, lwwMap, pnCounter, replica } from 'meldkit'

@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- engines`: what our engines cost beside the bare clients of their systems, and what more replicas bring.
+ * `npm run bench -- engines`: what our engines cost beside the bare clients of their systems, and what more replicas
+ * bring.
  *
  * Some two minutes. `--write` writes its page and chart, `--scale 0.2` takes a fifth of the time.
  */

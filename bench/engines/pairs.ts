@@ -1,4 +1,7 @@
-/** Two or more ways to do the same, one after the other in one run, so that what else the machine does meets all of them. */
+/**
+ * Two or more ways to do the same, one after the other in one run, so that what else the machine does meets all of
+ * them.
+ */
 import { median } from '../store/figures'
 
 /** Milliseconds in the middle, by the name of the way. */

@@ -1,4 +1,7 @@
-/** How many eventual writes a second some replicas take together, each on a core of its own and each with the writes of all. */
+/**
+ * How many eventual writes a second some replicas take together, each on a core of its own and each with the writes of
+ * all.
+ */
 import { once } from 'node:events'
 import { MessageChannel, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads'
 import { eventual, lwwMap } from 'meldkit'
@@ -119,7 +122,11 @@ export function simulate(n: number, { write, message, entry }: ServiceTimes, for
     }
   }
   // What still waits to be taken in has not arrived, so it counts as time.
-  const late = Math.max(...replicas.map(({ nowMs, inbox }) => nowMs + inbox.reduce((sum, [, size]) => sum + drawn() + (size * entry) / 2, 0))) // biome-ignore format: one line
+  const late = Math.max(
+    ...replicas.map(
+      ({ nowMs, inbox }) => nowMs + inbox.reduce((sum, [, size]) => sum + drawn() + (size * entry) / 2, 0),
+    ),
+  )
   return (1000 * replicas.reduce((sum, { writes }) => sum + writes, 0)) / late
 }
 

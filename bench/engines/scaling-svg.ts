@@ -15,7 +15,9 @@ export function scalingSvg({ simulated, measured, fit }: Scaling): string {
   const last = simulated.at(-1)?.n ?? 1
   const most = Math.max(...[...simulated, ...measured].map(({ throughput }) => throughput))
   const step = 10 ** Math.floor(Math.log10(most / 2))
-  const rules = Array.from({ length: Math.ceil(most / step) + 1 }, (_, at) => at * step).filter((_, at, all) => all.length < 9 || at % 3 === 0) // biome-ignore format: one line
+  const rules = Array.from({ length: Math.ceil(most / step) + 1 }, (_, at) => at * step).filter(
+    (_, at, all) => all.length < 9 || at % 3 === 0,
+  )
   const highest = Math.max(most, rules.at(-1) ?? 0)
   const xOf = (n: number) => tenths(left + ((n - 1) / (last - 1)) * (width - left - right))
   const yOf = (throughput: number) => tenths(height - bottom - (throughput / highest) * (height - top - bottom))

@@ -1,4 +1,7 @@
-/** A compare-and-set from a revision that is known: by the bare client of a system, through our engine, and by an update of a store. */
+/**
+ * A compare-and-set from a revision that is known: by the bare client of a system, through our engine, and by an update
+ * of a store.
+ */
 
 import { jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'

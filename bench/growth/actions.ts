@@ -47,7 +47,10 @@ export function growthActions(library: GrowthLibrary) {
       }
       return times
     },
-    /** Page views as they are: each a client with a connection of its own, some at the same time. There has been one before. */
+    /**
+     * Page views as they are: each a client with a connection of its own, some at the same time. There has been one
+     * before.
+     */
     async browse(url: string, times: number, isTyping: boolean, together: number) {
       let left = times
       let views = 1
@@ -85,8 +88,8 @@ export function growthActions(library: GrowthLibrary) {
 }
 
 /**
- * What a change takes with its listener, which is called in a microtask: by the clock or by processor time, whichever is less, so that
- * what other programs took is not in it.
+ * What a change takes with its listener, which is called in a microtask: by the clock or by processor time, whichever
+ * is less, so that what other programs took is not in it.
  */
 async function timed(client: Copy, most: number): Promise<number> {
   const startMs = nowMs()

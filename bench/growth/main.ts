@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- growth`: what an application costs after many page views, beside y-websocket. Called by run.mjs, which bundles this
- * and `side.ts`.
+ * `npm run bench -- growth`: what an application costs after many page views, beside y-websocket. Called by run.mjs,
+ * which bundles this and `side.ts`.
  */
 import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'

@@ -23,7 +23,9 @@ const changingMs = 1_000
 /** So many real clients visit at the same time. */
 const together = 10
 
-/** A server after so many page views and its clients; with `isTyping` each visitor has also typed a letter into a text. */
+/**
+ * A server after so many page views and its clients; with `isTyping` each visitor has also typed a letter into a text.
+ */
 export const pageViews =
   (size: number, isTyping: boolean) =>
   (run: GrowthRun): Promise<Figures> =>

@@ -1,4 +1,6 @@
-/** What each library does here: a counter of page views, a text and a map, at a server with a disk and at its clients. */
+/**
+ * What each library does here: a counter of page views, a text and a map, at a server with a disk and at its clients.
+ */
 import type { Server } from 'node:http'
 import type { Content, LoadClient } from '../load/peer'
 
@@ -21,7 +23,10 @@ export interface Copy extends LoadClient {
 
 export interface Served extends Copy {
   readonly fill: (content: Content) => void
-  /** Adds the data of so many page views at once; with `isTyping` each visitor also types a letter at the end of the text. */
+  /**
+   * Adds the data of so many page views at once; with `isTyping` each visitor also types a letter at the end of the
+   * text.
+   */
   readonly visit: (times: number, isTyping: boolean) => void
 }
 

@@ -14,7 +14,9 @@ export const over = Number.POSITIVE_INFINITY
 
 class TooLong extends Error {}
 
-/** Returns what the job has found. Where a step takes too long, its figure is `over`, and those after it are missing. */
+/**
+ * Returns what the job has found. Where a step takes too long, its figure is `over`, and those after it are missing.
+ */
 export async function inSteps(job: (step: Step, found: Found) => Promise<void>): Promise<Figures> {
   const found: Found = {}
   const step: Step = async (id, work) => {

@@ -86,7 +86,9 @@ function unmade(measured: Measured, limitMs: number): readonly string[] {
 const largeAbout =
   'Ten client processes read a 5 MB text at the same time. A server opens a map of 1,000,000 entries from disk.'
 
-/** The rows that have figures, and their goals. A cell has Meldkit's figure, then the other library's in parentheses. */
+/**
+ * The rows that have figures, and their goals. A cell has Meldkit's figure, then the other library's in parentheses.
+ */
 function tableOf(
   measured: Measured,
   rows: readonly Row[],

@@ -1,7 +1,8 @@
 /**
  * The data that page views leave, made by the pure core in seconds.
  *
- * Visitors of a group come one after the other, each with what those before it left; the groups come at the same time, and are merged.
+ * Visitors of a group come one after the other, each with what those before it left; the groups come at the same time,
+ * and are merged.
  */
 import { change, encode, lwwMap, merge, openStruct, pnCounter, type Replica, replica, replicaId, text } from 'meldkit'
 
@@ -9,10 +10,16 @@ const type = openStruct({ visits: pnCounter(), notes: text(), rows: lwwMap<numbe
 const causal = openStruct({})
 type Data = Replica<typeof type>
 
-/** A change copies the list of all writers that it knows, so that one long row of visitors takes a time that grows with its square. */
+/**
+ * A change copies the list of all writers that it knows, so that one long row of visitors takes a time that grows with
+ * its square.
+ */
 const groupSize = 500
 
-/** What a store with so many page views exports; with `isTyping` each visitor also typed a letter at the end of the text. */
+/**
+ * What a store with so many page views exports; with `isTyping` each visitor also typed a letter at the end of the
+ * text.
+ */
 export function visits(times: number, isTyping: boolean): Uint8Array {
   let groups: Data[] = []
   for (let made = 0; made < times; made += groupSize) groups.push(group(Math.min(groupSize, times - made), isTyping))
@@ -37,7 +44,10 @@ function group(size: number, isTyping: boolean): Data {
   return data
 }
 
-/** As `store.export` writes it: a header, the length of the eventual data, these, and the causal ones, of which there are none. */
+/**
+ * As `store.export` writes it: a header, the length of the eventual data, these, and the causal ones, of which there
+ * are none.
+ */
 function exported(data: Data): Uint8Array {
   const eventual = encode(type, data)
   const length = new Uint8Array(4)

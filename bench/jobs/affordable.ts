@@ -8,7 +8,8 @@ const limitMs = 10_000
 const leastMs = 500
 
 /**
- * The share of a job that a library has to run: 1, unless trials with growing shares predict that it would exceed the limit.
+ * The share of a job that a library has to run: 1, unless trials with growing shares predict that it would exceed the
+ * limit.
  *
  * The figure is then scaled up linearly, which flatters a library whose steps get slower.
  */

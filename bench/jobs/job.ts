@@ -63,8 +63,9 @@ export interface Timed<I, O> {
 }
 
 /**
- * The median of `work` in ms; `prepare` and `check` are not timed. One run warms up; then at least 5 samples, and up to 15 as long
- * as they take less than 0.5 s with what prepares them. A median, since a mean follows the pauses of the garbage collector.
+ * The median of `work` in ms; `prepare` and `check` are not timed. One run warms up; then at least 5 samples, and up to
+ * 15 as long as they take less than 0.5 s with what prepares them. A median, since a mean follows the pauses of the
+ * garbage collector.
  *
  * What is slow has warmed up within its first run, which then counts as a sample.
  */
@@ -121,7 +122,10 @@ export function expectEqual(found: unknown, wanted: unknown, what: string): void
   if (found !== wanted) throw new Error(`${what}: expected ${wanted}, found ${found}`)
 }
 
-/** Times steps on `n` entries, in µs each. A step writes a value at an index, and returns what a snapshot then has there. */
+/**
+ * Times steps on `n` entries, in µs each. A step writes a value at an index, and returns what a snapshot then has
+ * there.
+ */
 export function timedSteps(
   plan: Plan,
   n: number,

@@ -1,4 +1,6 @@
-/** The job in which two replicas edit a text at the same time and hear of each other as they did when it was recorded. */
+/**
+ * The job in which two replicas edit a text at the same time and hear of each other as they did when it was recorded.
+ */
 import type { TextShape } from '../peers/peer'
 import { type LiveTrace, liveTrace } from '../traces'
 import { affordableShare } from './affordable'
@@ -64,8 +66,9 @@ const lengthAfter = ({ edits }: LiveTrace, count: number): number =>
     .reduce((length, [, deleted, inserted]) => length - deleted + inserted.length, 0)
 
 /**
- * At one position both writers inserted at the same time, and their ids decide which insert comes first. This measures with the ids
- * that give the recorded text, if any do. It tries the likelier ones first, since one replay can take minutes.
+ * At one position both writers inserted at the same time, and their ids decide which insert comes first. This measures
+ * with the ids that give the recorded text, if any do. It tries the likelier ones first, since one replay can take
+ * minutes.
  */
 function asRecorded(text: TextShape<unknown>, all: LiveTrace): MeasuredSession {
   const ids = isFirstIdFirst(text) ? [1, 2] : [2, 1]

@@ -1,4 +1,6 @@
-/** Jobs on the text at the end of a recorded session: its bytes, how fast it is open again, and what it holds in memory. */
+/**
+ * Jobs on the text at the end of a recorded session: its bytes, how fast it is open again, and what it holds in memory.
+ */
 import type { TextShape } from '../peers/peer'
 import type { Trace } from '../traces'
 import { atMost, only, ratio } from './goal'
@@ -95,7 +97,8 @@ export const textHeap: Job = {
 
 /** The median growth of the memory, with every `nth` version kept beside the last. */
 function held(text: TextShape<unknown>, trace: Trace, nth: number) {
-  // What the first replay leaves, such as compiled code, is not of the text. Slow libraries are measured in it all the same.
+  // What the first replay leaves, such as compiled code, is not of the text. Slow libraries are measured in it all the
+  // same.
   const first = grown(text, trace, nth)
   if (first.ms > tooSlow) return { ...first, note: '1 sample' }
   const growths = Array.from({ length: samples }, () => grown(text, trace, nth).bytes)

@@ -10,7 +10,10 @@ const edits = 6_000
 const larger = 4
 /** What all have before they part. */
 const base = 'The replicas share a line of one hundred characters, which one of them typed before they went apart.'
-/** A library that takes longer than this, in ms, is not asked for four times as many edits; nor one whose samples take this together. */
+/**
+ * A library that takes longer than this, in ms, is not asked for four times as many edits; nor one whose samples take
+ * this together.
+ */
 const tooSlow = 1_000
 const tooSlowTogether = 5_000
 

@@ -123,7 +123,10 @@ export const textReceive: Job = {
   },
 }
 
-/** The updates of so many edits, and the one of all. A function of its own, so that the replica is not in memory when they are applied. */
+/**
+ * The updates of so many edits, and the one of all. A function of its own, so that the replica is not in memory when
+ * they are applied.
+ */
 function sent(
   text: TextShape<unknown>,
   since: NonNullable<TextShape<unknown>['since']>,

@@ -1,4 +1,6 @@
-/** What a letter takes as a picture: clients to the right; its latency upwards, and beside it the time of the server. */
+/**
+ * What a letter takes as a picture: clients to the right; its latency upwards, and beside it the time of the server.
+ */
 import { type Axis, type Curve, chartSvg, type Point } from '../store/chart'
 import { loadPeers } from './peers'
 import type { Measured } from './tables'

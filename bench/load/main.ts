@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- load`: what a server takes for up to a thousand clients, beside other servers. Called by run.mjs, which bundles this
- * and `side.ts`.
+ * `npm run bench -- load`: what a server takes for up to a thousand clients, beside other servers. Called by run.mjs,
+ * which bundles this and `side.ts`.
  */
 import { parseArgs } from 'node:util'
 import { random } from '../random'

@@ -1,4 +1,7 @@
-/** Automerge: the document's root as the map; a set is a map to `true`. Replicas of a counter share the change that makes it. */
+/**
+ * Automerge: the document's root as the map; a set is a map to `true`. Replicas of a counter share the change that
+ * makes it.
+ */
 import * as A from '@automerge/automerge'
 import type { CounterShape, MapShape, Replicated, SetShape } from './peer'
 

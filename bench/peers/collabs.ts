@@ -1,4 +1,7 @@
-/** Collabs: its value map, value set and counter. A replica keeps the messages it knows, as an application would for its peers. */
+/**
+ * Collabs: its value map, value set and counter. A replica keeps the messages it knows, as an application would for its
+ * peers.
+ */
 import { CCounter, type Collab, CRuntime, CValueMap, CValueSet, type InitToken } from '@collabs/collabs'
 import type { CounterShape, MapShape, Replicated, SetShape } from './peer'
 

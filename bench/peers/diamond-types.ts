@@ -1,4 +1,7 @@
-/** diamond-types: a document with its log; it has no transactions. Positions are code points, which in all jobs are UTF-16 units too. */
+/**
+ * diamond-types: a document with its log; it has no transactions. Positions are code points, which in all jobs are
+ * UTF-16 units too.
+ */
 import { Doc as DtDoc } from 'diamond-types-node'
 import { idText } from './ids'
 import type { TextShape } from './peer'

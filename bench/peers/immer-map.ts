@@ -1,4 +1,7 @@
-/** No CRDT: a JavaScript Map or an array through the drafts of immer, without freezing, which is the fastest that immer offers here. */
+/**
+ * No CRDT: a JavaScript Map or an array through the drafts of immer, without freezing, which is the fastest that immer
+ * offers here.
+ */
 import { enableMapSet, Immer } from 'immer'
 import { list as frozenList, type Items } from './immer'
 import type { ListShape, MapShape } from './peer'

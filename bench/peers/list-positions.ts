@@ -1,6 +1,6 @@
 /**
- * list-positions: a text CRDT as its documentation makes one, of a Text and the set of all positions ever seen. Messages
- * and saved states are JSON.
+ * list-positions: a text CRDT as its documentation makes one, of a Text and the set of all positions ever seen.
+ * Messages and saved states are JSON.
  */
 import { type BunchMeta, Order, type Position, PositionSet, Text } from 'list-positions'
 import { idText } from './ids'

@@ -1,6 +1,6 @@
 /**
- * Meldkit's text and its list of structs. A document is the newest replica with its newest delta, and the streams of its
- * connections: one to all others, and one from each other replica.
+ * Meldkit's text and its list of structs. A document is the newest replica with its newest delta, and the streams of
+ * its connections: one to all others, and one from each other replica.
  */
 import {
   change,

@@ -1,4 +1,7 @@
-/** TinyBase: the values of a mergeable store; a set is values of `true`. Sync compares its hashes, as its synchronizers do. */
+/**
+ * TinyBase: the values of a mergeable store; a set is values of `true`. Sync compares its hashes, as its synchronizers
+ * do.
+ */
 import { createMergeableStore, type MergeableChanges, type MergeableContent, type MergeableStore } from 'tinybase'
 import type { ListShape, MapShape, Replicated, SetShape } from './peer'
 

@@ -1,4 +1,7 @@
-/** Yjs: a Y.Map, of a short name since the format repeats it in each entry; a set is a map to `true`. Updates are those of its first format, the default. */
+/**
+ * Yjs: a Y.Map, of a short name since the format repeats it in each entry; a set is a map to `true`. Updates are those
+ * of its first format, the default.
+ */
 import * as Y from 'yjs'
 import type { MapShape, Replicated, SetShape } from './peer'
 

@@ -1,4 +1,7 @@
-/** What each server does in this benchmark: it loads a document when a client asks for it, and saves and unloads it after the last. */
+/**
+ * What each server does in this benchmark: it loads a document when a client asks for it, and saves and unloads it
+ * after the last.
+ */
 import type { Server } from 'node:http'
 
 export interface RoomClient {

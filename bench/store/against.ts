@@ -1,4 +1,7 @@
-/** `--against COMMIT`: measures Meldkit beside one of its earlier commits. Both take turns, so they meet the same machine load. */
+/**
+ * `--against COMMIT`: measures Meldkit beside one of its earlier commits. Both take turns, so they meet the same
+ * machine load.
+ */
 import type { Random } from '../random'
 import { attempt, inRounds } from './attempts'
 import { figure, markdown } from './figures'

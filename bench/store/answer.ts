@@ -1,4 +1,7 @@
-/** The other end of `children.ts`: a process that does what its parent asks for, one action at a time or several at once. */
+/**
+ * The other end of `children.ts`: a process that does what its parent asks for, one action at a time or several at
+ * once.
+ */
 
 export function answer(actions: object): void {
   const known = actions as Readonly<Record<string, (...args: unknown[]) => unknown>>

@@ -22,7 +22,8 @@ export async function inRounds<P extends { readonly name: string }>(
 export type Meet = () => Promise<void>
 
 /**
- * Runs jobs that end with a long wait. Each has the machine to itself until it calls `meet` or ends. Then all wait at the same time.
+ * Runs jobs that end with a long wait. Each has the machine to itself until it calls `meet` or ends. Then all wait at
+ * the same time.
  *
  * Only bytes and the CPU time of a process can be measured after `meet`. The jobs must not reject.
  */

@@ -1,4 +1,7 @@
-/** Charts with powers of ten on both axes, as pictures. A curve is told apart twice: by its colour and by the mark of its points. */
+/**
+ * Charts with powers of ten on both axes, as pictures. A curve is told apart twice: by its colour and by the mark of
+ * its points.
+ */
 
 export interface Axis {
   readonly title: string

@@ -10,7 +10,9 @@ export const pause = (ms: number): Promise<void> => new Promise(resolve => setTi
 
 /** The longest time for which the event loop stood still. */
 export interface Block {
-  /** By the clock or by the processor time of this process, whichever is less: what other programs took is not in it. */
+  /**
+   * By the clock or by the processor time of this process, whichever is less: what other programs took is not in it.
+   */
   readonly ms: number
   /** By the clock alone. */
   readonly wallMs: number

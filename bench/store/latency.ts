@@ -8,7 +8,8 @@ export interface Due {
 }
 
 /**
- * The milliseconds until each change was seen, by the first value that has it in it; infinite for a change that never was.
+ * The milliseconds until each change was seen, by the first value that has it in it; infinite for a change that never
+ * was.
  *
  * @param due in the order of their values.
  */

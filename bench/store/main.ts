@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- store`: Meldkit's store beside those of others, as two processes on one machine. Called by run.mjs, which bundles
- * this and `side.ts`.
+ * `npm run bench -- store`: Meldkit's store beside those of others, as two processes on one machine. Called by run.mjs,
+ * which bundles this and `side.ts`.
  */
 import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'

@@ -1,4 +1,7 @@
-/** Meldkit's own store: a `pnCounter` and an `lwwMap` under `eventual`, over its WebSocket transports and its LevelDB storage. */
+/**
+ * Meldkit's own store: a `pnCounter` and an `lwwMap` under `eventual`, over its WebSocket transports and its LevelDB
+ * storage.
+ */
 import { eventual, lwwMap, pnCounter } from 'meldkit'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { memoryStorage } from 'meldkit/storage/memory'

@@ -1,5 +1,6 @@
 /**
- * What each store has to do here: hold a counter and a map of numbers, alone, or with one other process over a WebSocket.
+ * What each store has to do here: hold a counter and a map of numbers, alone, or with one other process over a
+ * WebSocket.
  *
  * Left out: how bytes are counted and time is taken. All share one HTTP server and one clock (`wire.ts`, `side.ts`).
  */

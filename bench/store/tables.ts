@@ -100,7 +100,8 @@ export function tableText(
   const goals = columns.flatMap(({ title, of, goal }): (readonly [string, Verdict])[] => {
     if (goal === undefined || ours === undefined) return []
     const value = of(ours) ?? Number.NaN
-    const [sign, limit, isMet] = 'most' in goal ? ['≤', goal.most, value <= goal.most] : ['≥', goal.least, value >= goal.least] // biome-ignore format: one line
+    const [sign, limit, isMet] =
+      'most' in goal ? ['≤', goal.most, value <= goal.most] : ['≥', goal.least, value >= goal.least]
     const [, name, unit = title] = /^(.*), (.*)$/.exec(title) ?? []
     return [[[name, `${sign}${figure(limit)}`, unit].filter(Boolean).join(' '), isMet ? 'met' : 'missed']]
   })

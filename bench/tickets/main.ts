@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- tickets`: what one sale costs in a small and a large seat map, and how many sales one room makes per second.
+ * `npm run bench -- tickets`: what one sale costs in a small and a large seat map, and how many sales one room makes
+ * per second.
  *
  * About four minutes. `--write` writes its page, and `--scale 0.2` takes a fifth of the sizes.
  */

@@ -1,4 +1,5 @@
-// `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside d2mini. Prints the table of docs/views.md.
+// `npm run bench -- views [JOB…]`: the cost of one changed row in a lazy view, beside d2mini. Prints the table of
+// docs/views.md.
 
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'

@@ -1,5 +1,5 @@
-// The coordinator: hands batches to the replicas, keeps account of what they acknowledged and of what is in doubt after a death,
-// and tells the oracle. It looks into no replica but by asking it.
+// The coordinator: hands batches to the replicas, keeps account of what they acknowledged and of what is in doubt after
+// a death, and tells the oracle. It looks into no replica but by asking it.
 
 import { type Account, openAccount } from './account'
 import { batchesOf, type Round } from './batches'
@@ -36,7 +36,9 @@ export interface Death {
   readonly found: number
 }
 
-/** Who is to be killed in which round, so long after its first batch has begun, and in which round it is started again. */
+/**
+ * Who is to be killed in which round, so long after its first batch has begun, and in which round it is started again.
+ */
 export interface Plan {
   readonly region: Region
   readonly round: number

@@ -1,5 +1,5 @@
-// `npm start -- --explore`: a tour of what can be done with the board besides counting. Two replicas, west and east, take
-// the first records; then each step does one thing, says how, and compares what came out with plain JavaScript.
+// `npm start -- --explore`: a tour of what can be done with the board besides counting. Two replicas, west and east,
+// take the first records; then each step does one thing, says how, and compares what came out with plain JavaScript.
 
 import { flown, hubOf, type Scene } from './explore-scene'
 import { compactStep, draftStep, lookStep, overheadStep, undoStep, whyStep } from './explore-steps'
@@ -22,7 +22,15 @@ export interface Step {
 export function tour(flights: readonly Flight[], regionOf: RegionOf): readonly Step[] {
   const few = flights.slice(0, tourLength)
   const scene: Scene = { ...flown(few, regionOf), hub: hubOf(few) }
-  return [loadStep(scene, few), draftStep(scene), whyStep(scene), undoStep(scene), lookStep(scene), overheadStep(scene), compactStep(scene)] // biome-ignore format: one line
+  return [
+    loadStep(scene, few),
+    draftStep(scene),
+    whyStep(scene),
+    undoStep(scene),
+    lookStep(scene),
+    overheadStep(scene),
+    compactStep(scene),
+  ]
 }
 
 function loadStep({ west, east, Board, view }: Scene, flights: readonly Flight[]): Step {

@@ -1,4 +1,5 @@
-// Whether the delay figures were as young as they were called: whoever reads them says so, with the time, and so does whoever has written.
+// Whether the delay figures were as young as they were called: whoever reads them says so, with the time, and so does
+// whoever has written.
 
 import type { Region } from './regions'
 

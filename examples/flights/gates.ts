@@ -1,5 +1,5 @@
-// Gates: when a flight departs, the replica where it does books a gate at its destination; some time after it landed the same
-// replica releases it. A gate that two flights hold is no matter of merging, so gates are strong data.
+// Gates: when a flight departs, the replica where it does books a gate at its destination; some time after it landed
+// the same replica releases it. A gate that two flights hold is no matter of merging, so gates are strong data.
 
 import { type History, historyRecorder, type PendingCall } from 'meldkit/check'
 import type { Flight } from './flight'
@@ -8,8 +8,8 @@ import { type Region, regions } from './regions'
 import { landedAt } from './tasks'
 
 /**
- * What came of a booking. `refused`: all gates that were tried were held. `busy`: it was not asked for, since too many others of
- * its replica waited for an answer. `unknown`: until it is settled.
+ * What came of a booking. `refused`: all gates that were tried were held. `busy`: it was not asked for, since too many
+ * others of its replica waited for an answer. `unknown`: until it is settled.
  */
 export type Booked = 'assigned' | 'refused' | 'failed' | 'unknown' | 'busy'
 
@@ -38,7 +38,10 @@ export interface GatesRun {
 /** The gates of all airports. */
 export interface Gates {
   readonly book: (region: Region, flight: Flight, number: number) => void
-  /** Releases and asks again for what is due at this time; then waits until replicas that can get answers have not too many open. */
+  /**
+   * Releases and asks again for what is due at this time; then waits until replicas that can get answers have not too
+   * many open.
+   */
   readonly tick: (now: number) => Promise<void>
   readonly cutOff: (region: Region | undefined) => void
   /** Whether the replica runs. */

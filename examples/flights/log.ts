@@ -6,7 +6,9 @@ import { counted, number } from './number'
 import type { Values } from './oracle'
 import { regions } from './regions'
 
-/** What is wrong with the log once all have seen the same: one log, each line in it once, whole, its writer's in order. */
+/**
+ * What is wrong with the log once all have seen the same: one log, each line in it once, whole, its writer's in order.
+ */
 export function logFaults({ shown, written }: Pick<Moment, 'shown' | 'written'>): readonly string[] {
   const known = new Set(written)
   return regions.flatMap(region => {

@@ -1,5 +1,6 @@
-// `npm run flights`, and `npm start` with options. The full run: three processes write what 20,000 real flights do, one is killed, another is
-// offline for a third of the time and killed, too. Then every value is compared with a plain computation. docs/flights.md explains it.
+// `npm run flights`, and `npm start` with options. The full run: three processes write what 20,000 real flights do, one
+// is killed, another is offline for a third of the time and killed, too. Then every value is compared with a plain
+// computation. docs/flights.md explains it.
 
 import { readRegions } from './airports'
 import { help, parseArguments } from './arguments'

@@ -53,7 +53,9 @@ export type BriefingAnswer =
   | { readonly kind: 'failed' }
   | { readonly kind: 'unknown' }
 
-/** How safe changes are: how many are on the replica's own disk, on those of a majority, on all three; or in an engine. */
+/**
+ * How safe changes are: how many are on the replica's own disk, on those of a majority, on all three; or in an engine.
+ */
 export interface Safety {
   readonly changes: number
   readonly saved: number
@@ -76,7 +78,9 @@ export interface Asks {
   readonly briefing: { readonly asked: string | null; readonly answer: BriefingAnswer }
   readonly look: { readonly asked: null; readonly answer: Look }
   readonly known: { readonly asked: null; readonly answer: Known }
-  /** Waits until the replica and these others have the same, as far as each has heard; false when that takes too long. */
+  /**
+   * Waits until the replica and these others have the same, as far as each has heard; false when that takes too long.
+   */
   readonly settle: { readonly asked: readonly Region[]; readonly answer: boolean }
   /** How safe the changes are that have these names. */
   readonly safety: { readonly asked: readonly string[]; readonly answer: Safety }

@@ -1,5 +1,6 @@
-// The oracle's memory: for each place on the board the plain list of all that was ever written there. What a replica shows
-// follows from which batches of tasks it knows of: items that it knows and of which it knows no batch that took them away.
+// The oracle's memory: for each place on the board the plain list of all that was ever written there. What a replica
+// shows follows from which batches of tasks it knows of: items that it knows and of which it knows no batch that took
+// them away.
 
 /** Which batches a replica knows of, by number. */
 export type Knows = readonly boolean[]

@@ -1,5 +1,5 @@
-// The oracle's log: lines, each behind the one that stood last where it was written. A replica shows those that it knows and
-// whose predecessors it shows; lines behind the same one go by their writers' names.
+// The oracle's log: lines, each behind the one that stood last where it was written. A replica shows those that it
+// knows and whose predecessors it shows; lines behind the same one go by their writers' names.
 
 import type { Knows } from './oracle-cells'
 

@@ -1,5 +1,5 @@
-// The plain computation that says what is right. It is told who wrote which batch knowing which others, and keeps for each
-// place the list of all writes. It shares the rules of the airline with the program, and nothing with the library.
+// The plain computation that says what is right. It is told who wrote which batch knowing which others, and keeps for
+// each place the list of all writes. It shares the rules of the airline with the program, and nothing with the library.
 
 import type { Batch, Known } from './messages'
 import { logLine } from './operations'
@@ -67,7 +67,9 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
   let steps = 0
 
   const isSafe = (batch: number): boolean => regions.every(region => minds[region].safe[batch])
-  /** Whether all that the replica knew is here already: what others wrote may be told later than what was made of it. */
+  /**
+   * Whether all that the replica knew is here already: what others wrote may be told later than what was made of it.
+   */
   const isReady = ({ news }: Written): boolean =>
     news.board.every(batch => done.board.has(batch)) && news.log.every(batch => done.log.has(batch))
 

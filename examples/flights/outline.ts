@@ -1,5 +1,5 @@
-// The outlines of the states as an SVG path, from the file us-10m.json of vega-datasets, which is in TopoJSON: borders are arcs that
-// neighbours share, an arc is a list of steps, and a negative number means an arc backwards.
+// The outlines of the states as an SVG path, from the file us-10m.json of vega-datasets, which is in TopoJSON: borders
+// are arcs that neighbours share, an arc is a list of steps, and a negative number means an arc backwards.
 
 import { readFileSync } from 'node:fs'
 import { project } from './projection'

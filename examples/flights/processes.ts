@@ -1,5 +1,6 @@
-// The world of the full run: each replica is a process with a folder for its disk. West listens, central connects to it and listens,
-// and east connects to both, through links that can be cut. Questions go to a process as lines on its input, answers come on its output.
+// The world of the full run: each replica is a process with a folder for its disk. West listens, central connects to it
+// and listens, and east connects to both, through links that can be cut. Questions go to a process as lines on its
+// input, answers come on its output.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

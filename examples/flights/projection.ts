@@ -1,5 +1,5 @@
-// Places on a flat map of the US: Albers' conic projection with equal areas, H. C. Albers 1805, with the parallels that maps of the
-// US use. Alaska and Hawaii are where they are, far off the map.
+// Places on a flat map of the US: Albers' conic projection with equal areas, H. C. Albers 1805, with the parallels that
+// maps of the US use. Alaska and Hawaii are where they are, far off the map.
 
 import type { Place } from './airports'
 

@@ -1,4 +1,5 @@
-// What replicas read of weak and bounded data before each batch: how often while all were connected, and how often while east was offline.
+// What replicas read of weak and bounded data before each batch: how often while all were connected, and how often
+// while east was offline.
 
 /** Reads, and how many of them showed what. */
 export interface Reads {

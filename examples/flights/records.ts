@@ -1,5 +1,5 @@
-// The input: flights as JSON, an array or one a line, checked record by record. Says which record and field is wrong, what was expected
-// and what came. Left out: flights that never landed; a record without a delay is refused.
+// The input: flights as JSON, an array or one a line, checked record by record. Says which record and field is wrong,
+// what was expected and what came. Left out: flights that never landed; a record without a delay is refused.
 
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'

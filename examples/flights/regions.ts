@@ -1,5 +1,5 @@
-// Which replica an airport belongs to. By longitude: west of 104 degrees West, east of 86 degrees West, central between;
-// Denver is west, Chicago central, Atlanta east. An airport that no table has goes by a hash of its code.
+// Which replica an airport belongs to. By longitude: west of 104 degrees West, east of 86 degrees West, central
+// between; Denver is west, Chicago central, Atlanta east. An airport that no table has goes by a hash of its code.
 
 /** The three replicas, by name. */
 export const regions = ['west', 'central', 'east'] as const

@@ -1,5 +1,5 @@
-// The course of events: rounds of tasks, one replica killed in the middle of a round and started again some rounds later; in the
-// second third east is cut off, and dies there, too; then the links are healed and the replicas settle.
+// The course of events: rounds of tasks, one replica killed in the middle of a round and started again some rounds
+// later; in the second third east is cut off, and dies there, too; then the links are healed and the replicas settle.
 
 import { randomFrom, randomInt } from 'meldkit/quorum'
 import { batchesOf, roundsOf } from './batches'
@@ -106,7 +106,10 @@ export async function run(
   }
 }
 
-/** Somebody dies in the middle of the first third, and east in the middle of the cut; nobody when there are too few rounds. */
+/**
+ * Somebody dies in the middle of the first third, and east in the middle of the cut; nobody when there are too few
+ * rounds.
+ */
 function plansOf(seed: number, cut: number, healed: number): readonly Plan[] {
   const draw = drawing(seed)
   const planIn = (region: Region, from: number, to: number): readonly Plan[] => {

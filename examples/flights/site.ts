@@ -1,4 +1,5 @@
-// One replica: a store, and what it answers to the coordinator. It runs in a process of its own (process.ts), or in that of a test.
+// One replica: a store, and what it answers to the coordinator. It runs in a process of its own (process.ts), or in
+// that of a test.
 
 import { createHash } from 'node:crypto'
 import { isReached } from 'meldkit'

@@ -1,5 +1,5 @@
-// Two more who work with the replicas. A dispatcher watches flights, and goes from one replica to the next with his token. The shift
-// leaders write a briefing in turn, and each reads it.
+// Two more who work with the replicas. A dispatcher watches flights, and goes from one replica to the next with his
+// token. The shift leaders write a briefing in turn, and each reads it.
 
 import type { SessionToken } from 'meldkit'
 import { type History, historyRecorder } from 'meldkit/check'

@@ -7,7 +7,9 @@ import { logLine, note, perform, rules } from './operations'
 import type { RegionOf } from './regions'
 import type { Flights } from './schema'
 
-/** Writes what is missing of a batch: the board in one transaction, the log in another, each with the batch's number. */
+/**
+ * Writes what is missing of a batch: the board in one transaction, the log in another, each with the batch's number.
+ */
 export async function writeBatch(
   store: Flights,
   { number, tasks }: Batch,

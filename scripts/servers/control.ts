@@ -1,5 +1,5 @@
-// How a second `npm run servers` talks to the one that runs: by a port of this machine. A process id alone would not do; it may be another's
-// by the time that somebody reads it.
+// How a second `npm run servers` talks to the one that runs: by a port of this machine. A process id alone would not
+// do; it may be another's by the time that somebody reads it.
 
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'

@@ -15,7 +15,10 @@ export interface EtcdCluster extends ServerGroup {
 export interface EtcdOptions {
   /** Default 3. */
   readonly size?: number
-  /** Where the others reach a server that listens for them at this port: that of a proxy, to cut what comes to it from them. */
+  /**
+   * Where the others reach a server that listens for them at this port: that of a proxy, to cut what comes to it from
+   * them.
+   */
   readonly peerPort?: (listening: number) => Promise<number>
   /** More command-line options, without their dashes. */
   readonly flags?: Readonly<Record<string, string>>

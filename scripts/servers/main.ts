@@ -1,4 +1,5 @@
-// `npm run servers`: real servers on free ports of this machine until Ctrl-C, `npm run servers -- --stop`, or the end of who started it.
+// `npm run servers`: real servers on free ports of this machine until Ctrl-C, `npm run servers -- --stop`, or the end
+// of who started it.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

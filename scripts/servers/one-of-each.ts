@@ -16,7 +16,10 @@ const starts: Readonly<Record<Kind, () => Promise<ServerGroup>>> = {
   postgres: startPostgres,
 }
 
-/** Starts the servers that are installed. Returns their addresses, the kinds that are missing, and a function that stops them. */
+/**
+ * Starts the servers that are installed. Returns their addresses, the kinds that are missing, and a function that stops
+ * them.
+ */
 export async function startOneOfEach(except: readonly Kind[]) {
   const missing = kinds.filter(kind => except.includes(kind) || !haveServers(kind))
   const groups = new Map<Kind, ServerGroup>()

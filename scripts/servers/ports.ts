@@ -1,4 +1,5 @@
-// Free ports of this machine, below those that the system hands out to whoever connects: so a server that was killed finds its own again.
+// Free ports of this machine, below those that the system hands out to whoever connects: so a server that was killed
+// finds its own again.
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'

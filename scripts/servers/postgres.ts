@@ -1,4 +1,5 @@
-// A PostgreSQL server, and standbys that follow it, with a database `postgres` that its user of the same name may use without a password.
+// A PostgreSQL server, and standbys that follow it, with a database `postgres` that its user of the same name may use
+// without a password.
 
 import { execFile, execFileSync } from 'node:child_process'
 import { chownSync, mkdirSync, readFileSync } from 'node:fs'
@@ -74,7 +75,9 @@ async function added(
   })
 }
 
-/** PostgreSQL does not run as root: what to put before a command, so that it runs as its own user and owns the folder. */
+/**
+ * PostgreSQL does not run as root: what to put before a command, so that it runs as its own user and owns the folder.
+ */
 export function ownerOf(folder: string): readonly string[] {
   if (process.getuid?.() !== 0) return []
   const [uid = 0, gid = 0] = ['-u', '-g'].map(which =>

@@ -1,5 +1,5 @@
-// Server processes of ours, each with a port of this machine and a folder of its own. They end with this process, however it ends, and only
-// what was started here is ended.
+// Server processes of ours, each with a port of this machine and a folder of its own. They end with this process,
+// however it ends, and only what was started here is ended.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -43,8 +43,8 @@ export interface Pen {
 }
 
 /**
- * Outlives us for a moment: reads what was started and has ended, and when we are gone ends the rest and removes the folder. A shell,
- * since it must not need anything that we have.
+ * Outlives us for a moment: reads what was started and has ended, and when we are gone ends the rest and removes the
+ * folder. A shell, since it must not need anything that we have.
  */
 const guard = `
   left=''

@@ -40,7 +40,8 @@ export function missing(kind: Kind | keyof typeof proxies): string | undefined {
 }
 
 /**
- * For tests: whether all these servers are here. Says which are not, and throws instead where REQUIRE_SERVERS=1 asks for them.
+ * For tests: whether all these servers are here. Says which are not, and throws instead where REQUIRE_SERVERS=1 asks
+ * for them.
  */
 export function haveServers(...wanted: readonly (Kind | keyof typeof proxies)[]): boolean {
   const reasons = wanted.map(missing).filter(reason => reason !== undefined)

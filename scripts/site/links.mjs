@@ -20,7 +20,9 @@ export function linkGuidesAndNames(app) {
 
 const titleOf = ({ content }) => /^# (.*)/m.exec(content.map(({ text }) => text).join(''))[1].replaceAll('`', '')
 
-/** Turns each path such as `docs/store.md#receipts` into a link with the title of the page. TypeDoc checks the anchor. */
+/**
+ * Turns each path such as `docs/store.md#receipts` into a link with the title of the page. TypeDoc checks the anchor.
+ */
 function linkGuides(part, project) {
   if (part.kind !== 'text') return [part]
   return part.text.split(/(\bdocs\/[\w/-]+\.md(?:#[\w-]+)?)/).flatMap((text, at) => {

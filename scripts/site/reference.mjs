@@ -1,4 +1,5 @@
-// A TypeDoc plugin: groups the exported names by topic instead of by entry point, and requires a comment and an example for each.
+// A TypeDoc plugin: groups the exported names by topic instead of by entry point, and requires a comment and an example
+// for each.
 
 import { Comment, Converter, DeclarationReflection, ReflectionGroup, ReflectionKind } from 'typedoc'
 import { entries } from '../entries.mjs'

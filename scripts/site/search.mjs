@@ -24,7 +24,9 @@ export function searchSections({ renderer }) {
   })
 }
 
-/** Splits a guide at its headings, and a reference page at its members. Pages that only list other pages are left out. */
+/**
+ * Splits a guide at its headings, and a reference page at its members. Pages that only list other pages are left out.
+ */
 function sectionsOf({ model, url, contents }) {
   const entry = entryOf.get(model)
   if (!model.isDocument() && entry === undefined) return []

@@ -15,7 +15,10 @@ export function siteTheme({ renderer }) {
   )
 }
 
-/** TypeDoc reads a heading from its text tokens only, so code in it would be missing from anchors and the table of contents. */
+/**
+ * TypeDoc reads a heading from its text tokens only, so code in it would be missing from anchors and the table of
+ * contents.
+ */
 export function keepCodeInHeadings(parser) {
   parser.core.ruler.push('code-as-text', ({ tokens }) => {
     for (const token of tokens.flatMap(({ children }) => children ?? []))
@@ -56,8 +59,8 @@ class SiteTheme extends DefaultTheme {
 }
 
 /**
- * Reads the sections of the navigation from the start page: each `###` heading, with the pages that it links. The other pages of a
- * folder go below `folder.md` or `folder/README.md`.
+ * Reads the sections of the navigation from the start page: each `###` heading, with the pages that it links. The other
+ * pages of a folder go below `folder.md` or `folder/README.md`.
  */
 function guideSections(paths) {
   const [, ...texts] = readFileSync('docs/README.md', 'utf8').split(/^### /m)

@@ -1,7 +1,8 @@
 // The topics of the API reference. Each pattern is matched against "<entry point> <source file> <name>".
 //
-// A name belongs to the first topic whose `pattern` matches. A `fallback` topic takes only names that no other topic matches.
-// `first` lists the names to repeat at the top. A long topic has `subtopics`: the first one that matches takes the name.
+// A name belongs to the first topic whose `pattern` matches. A `fallback` topic takes only names that no other topic
+// matches. `first` lists the names to repeat at the top. A long topic has `subtopics`: the first one that matches takes
+// the name.
 
 const primitives = [
   {
@@ -283,7 +284,9 @@ export const areas = {
   Advanced: [...extending, deprecated],
 }
 
-/** Returns the topic for a text of the form "<entry point> <source file> <name>", or undefined if no pattern matches. */
+/**
+ * Returns the topic for a text of the form "<entry point> <source file> <name>", or undefined if no pattern matches.
+ */
 export function topicOf(text) {
   const matching = Object.values(areas).flatMap(topics => topics.filter(({ pattern }) => pattern?.test(text)))
   // The store's fallback is narrower than that of the replicas, which comes first.

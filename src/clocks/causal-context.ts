@@ -1,12 +1,12 @@
 /**
  * Causal contexts: the set of all dots seen, as a version vector plus the ranges beyond its gaps.
  *
- * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs. The run that starts
- * at 1 is the version vector's entry. The remaining runs are the dot cloud, which is almost always empty. A context is never
- * compacted across a gap (a bug in js-delta-crdts).
+ * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs. The run
+ * that starts at 1 is the version vector's entry. The remaining runs are the dot cloud, which is almost always empty. A
+ * context is never compacted across a gap (a bug in js-delta-crdts).
  *
- * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds ranges instead of
- * single dots.
+ * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds
+ * ranges instead of single dots.
  */
 import { spliced } from '../core/collections/search'
 import { compareDots, type Dot } from './dot'
@@ -98,7 +98,10 @@ export function sameContexts(a: CausalContext, b: CausalContext): boolean {
   return countReplicas(a) === countReplicas(b) && contextLeq(a, b) && contextLeq(b, a)
 }
 
-/** The context, as the same reference as another one if that holds the same dots: versions that share structure are compared quickly. */
+/**
+ * The context, as the same reference as another one if that holds the same dots: versions that share structure are
+ * compared quickly.
+ */
 export function sharedContext(context: CausalContext, other: CausalContext): CausalContext {
   return sameContexts(context, other) ? other : context
 }

@@ -1,13 +1,15 @@
 /**
  * Hybrid logical clocks: Lamport time that stays close to wall time, as one safe integer.
  *
- * A stamp is `wall milliseconds * 1024 + logical`. It is larger than every stamp that its event has seen. If wall clocks are right,
- * it is also the time of the event. With a wall time of 0, this is a Lamport clock. Stamps from the future are not rejected here,
- * because replicas with different clocks would diverge. Use `hlcAhead` to reject them on arrival.
+ * A stamp is `wall milliseconds * 1024 + logical`. It is larger than every stamp that its event has seen. If wall
+ * clocks are right, it is also the time of the event. With a wall time of 0, this is a Lamport clock. Stamps from the
+ * future are not rejected here, because replicas with different clocks would diverge. Use `hlcAhead` to reject them on
+ * arrival.
  *
- * Source: Kulkarni, Demirbas, Madappa, Avva & Leone, "Logical Physical Clocks" (OPODIS 2014), figure 5. We pack their `l` and `c`
- * into one number, so `c` carries into `l` after 1,024 events in one millisecond, and both rules become a maximum. Order and
- * monotonicity are preserved. `l` is still bounded by a clock that was read, plus 1 ms per 1,024 events.
+ * Source: Kulkarni, Demirbas, Madappa, Avva & Leone, "Logical Physical Clocks" (OPODIS 2014), figure 5. We pack their
+ * `l` and `c` into one number, so `c` carries into `l` after 1,024 events in one millisecond, and both rules become a
+ * maximum. Order and monotonicity are preserved. `l` is still bounded by a clock that was read, plus 1 ms per 1,024
+ * events.
  */
 import type { Brand } from '../core/base/brand'
 import { InvariantError, invariant, show } from '../core/base/error'

@@ -1,5 +1,6 @@
 /**
- * The reserved writers of initial content. Their ids tell the field, also to a program that does not declare that content.
+ * The reserved writers of initial content. Their ids tell the field, also to a program that does not declare that
+ * content.
  */
 
 import { hashKey } from '../core/collections/key'
@@ -19,7 +20,10 @@ export function isInitialWriter(id: string, field?: string): boolean {
   return id.startsWith(initialPrefix) && (field === undefined || id.startsWith(`${initialName(field)}#`))
 }
 
-/** Returns the dots that identify some changes. Those of initial content do not, since all first edits of a field share them. */
+/**
+ * Returns the dots that identify some changes. Those of initial content do not, since all first edits of a field share
+ * them.
+ */
 export function authoredDots(dots: CausalContext): CausalContext {
   const authored = mapReplicas(dots, (runs, id) => (isInitialWriter(id) ? undefined : runs))
   return authored.ids.length > 0 ? authored : dots

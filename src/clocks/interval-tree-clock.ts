@@ -1,10 +1,10 @@
 /**
  * Interval tree clocks: causality for replicas that come and go, without names.
  *
- * A stamp is an id, the part of the interval from 0 to 1 that its holder owns, and an event, a height over that interval.
- * Forking halves the id, joining gives both halves back, an event raises the height over what is owned. So the size
- * follows the number of live replicas, not of all that ever were. Left out: dots; the data types here need names, this
- * clock is for timestamps. The trees themselves are in `interval-tree.ts`.
+ * A stamp is an id, the part of the interval from 0 to 1 that its holder owns, and an event, a height over that
+ * interval. Forking halves the id, joining gives both halves back, an event raises the height over what is owned. So
+ * the size follows the number of live replicas, not of all that ever were. Left out: dots; the data types here need
+ * names, this clock is for timestamps. The trees themselves are in `interval-tree.ts`.
  *
  * Source: Almeida, Baquero & Fonte, "Interval Tree Clocks" (OPODIS 2008). We differ in a bound on the depth of ids.
  */

@@ -30,8 +30,8 @@ export function itcText(stamp: ItcStamp): string {
 /**
  * Parses a string from `itcText`.
  *
- * @throws InvariantError `argument` if the string is malformed, not in normal form, longer than 65,536 UTF-16 code units, deeper
- * than 1,000 levels, or has a height above 2^53 - 1.
+ * @throws InvariantError `argument` if the string is malformed, not in normal form, longer than 65,536 UTF-16 code
+ * units, deeper than 1,000 levels, or has a height above 2^53 - 1.
  *
  * @example
  * ```ts

@@ -1,8 +1,8 @@
 /**
  * Lamport time: a counter that is larger than the time of every event seen before.
  *
- * If one event happened before another, its time is smaller. The reverse does not hold, so use `vector-clock.ts` to detect
- * concurrency. Breaking ties by replica id makes the order total. For wall time, see `hlc.ts`.
+ * If one event happened before another, its time is smaller. The reverse does not hold, so use `vector-clock.ts` to
+ * detect concurrency. Breaking ties by replica id makes the order total. For wall time, see `hlc.ts`.
  *
  * Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), rules IR1 and IR2.
  */

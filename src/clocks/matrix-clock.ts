@@ -6,8 +6,8 @@
  * blocks it, and only a new epoch without that member helps. Left out: how acknowledgements travel, and who decides on
  * epochs.
  *
- * Source: Wuu & Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems" (PODC 1984), and Baquero,
- * Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We differ in the epoch: rows
+ * Source: Wuu & Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems" (PODC 1984), and
+ * Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We differ in the epoch: rows
  * of different epochs are never combined, since a member that lost its state returns in a new one.
  */
 import { invariant, show } from '../core/base/error'

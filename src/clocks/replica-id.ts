@@ -1,9 +1,9 @@
 /**
  * Replica ids: a name and an incarnation, as one string.
  *
- * Two running writers must never share an id, and an id must not be reused after state was lost. Otherwise two changes get the same
- * dot, and replicas can diverge silently. The name stays readable, and each start uses a new incarnation: `till-1`, `till-1#1`,
- * `till-1#2`, or a random number.
+ * Two running writers must never share an id, and an id must not be reused after state was lost. Otherwise two changes
+ * get the same dot, and replicas can diverge silently. The name stays readable, and each start uses a new incarnation:
+ * `till-1`, `till-1#1`, `till-1#2`, or a random number.
  */
 
 import type { Brand } from '../core/base/brand'
@@ -64,7 +64,8 @@ export function isReplicaId(text: unknown): text is ReplicaId {
   )
 }
 
-// With the u flag a surrogate class matches only surrogates that are not part of a pair. Made once: bundlers write it as a call.
+// With the u flag a surrogate class matches only surrogates that are not part of a pair. Made once: bundlers write it
+// as a call.
 const loneSurrogate = /\p{Surrogate}/u
 
 /** Whether a string holds no lone surrogate, so that UTF-8 keeps it as it is. */

@@ -1,10 +1,10 @@
 /**
  * An immutable map from replica ids to values: two parallel arrays, sorted by id.
  *
- * It is the shape behind version vectors, causal contexts and per-writer counters. Writers are mostly few and read often: a lookup is
- * a binary search, a join one linear pass, and versions with the same writers share one id array. Beyond 256 writers the entries
- * are in a tree (`replica-tree.ts`), and the arrays are made when somebody reads them: use the functions here instead, which
- * cost O(log w) for one entry and skip what two versions share.
+ * It is the shape behind version vectors, causal contexts and per-writer counters. Writers are mostly few and read
+ * often: a lookup is a binary search, a join one linear pass, and versions with the same writers share one id array.
+ * Beyond 256 writers the entries are in a tree (`replica-tree.ts`), and the arrays are made when somebody reads them:
+ * use the functions here instead, which cost O(log w) for one entry and skip what two versions share.
  */
 import { heapPart } from '../core/base/heap-size'
 import { memoByIdentity } from '../core/base/memo'
@@ -103,7 +103,10 @@ export function sortedReplicaMap<Value>(ids: readonly ReplicaId[], values: reado
   return ids.length === 0 ? nothing : ids.length <= fewMax ? { ids, values } : mapOf({ ids, values })
 }
 
-/** Makes the map of one id. Engines create nested literals slowly until they have compiled the code, so hot paths call this. */
+/**
+ * Makes the map of one id. Engines create nested literals slowly until they have compiled the code, so hot paths call
+ * this.
+ */
 export function mapOfOne<Value>(ids: readonly ReplicaId[], value: Value): ReplicaMap<Value> {
   const values = [value]
   return { ids, values }
@@ -129,7 +132,10 @@ export function eachReplica<Value>(map: ReplicaMap<Value>, visit: (value: Value,
   })
 }
 
-/** Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. A large map omits the groups that `skips` names. */
+/**
+ * Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. A large map omits the
+ * groups that `skips` names.
+ */
 export function everyReplica<Value>(
   map: ReplicaMap<Value>,
   test: (value: Value, id: ReplicaId) => boolean,
@@ -143,8 +149,9 @@ export function everyReplica<Value>(
 }
 
 /**
- * Calls `test` with each entry of `a` and what `b` has of that id, ascending, until it returns false. Entries that are the same in both
- * may be left out. Returns whether it never did. O(d log w) for versions with d differences, and for d entries of `a`, else O(w).
+ * Calls `test` with each entry of `a` and what `b` has of that id, ascending, until it returns false. Entries that are
+ * the same in both may be left out. Returns whether it never did. O(d log w) for versions with d differences, and for d
+ * entries of `a`, else O(w).
  */
 export function everyDifferentReplica<A, B>(
   a: ReplicaMap<A>,
@@ -169,8 +176,8 @@ export function everyDifferentReplica<A, B>(
 }
 
 /**
- * The same entries of `a`, each replaced; those that become undefined are left out. Of entries that are the same in both `change` must
- * leave nothing.
+ * The same entries of `a`, each replaced; those that become undefined are left out. Of entries that are the same in
+ * both `change` must leave nothing.
  */
 export function mapDifferentReplicas<A, B, Next>(
   a: ReplicaMap<A>,
@@ -298,8 +305,8 @@ function joinOne<Value>(
 }
 
 /**
- * The map with the values of the ids of another one replaced; those that become undefined are left out. The same reference when none
- * changed. O(d log w) for d entries of the other.
+ * The map with the values of the ids of another one replaced; those that become undefined are left out. The same
+ * reference when none changed. O(d log w) for d entries of the other.
  */
 export function changeReplicas<Value, Other>(
   map: ReplicaMap<Value>,
@@ -336,8 +343,8 @@ export function mapReplicas<Value, Next>(
 }
 
 /**
- * The same as a function, of a `change` that is pure: what two versions share is mapped once. O(log w) for a version after one with
- * a difference.
+ * The same as a function, of a `change` that is pure: what two versions share is mapped once. O(log w) for a version
+ * after one with a difference.
  */
 export function mapReplicasOnce<Value, Next>(
   change: (value: Value, id: ReplicaId) => Next | undefined,
@@ -347,8 +354,8 @@ export function mapReplicasOnce<Value, Next>(
 }
 
 /**
- * A function that computes something from all values of a map, by a pure function of some of them and one of what came of several
- * parts. What two versions share is looked at once.
+ * A function that computes something from all values of a map, by a pure function of some of them and one of what came
+ * of several parts. What two versions share is looked at once.
  */
 export function foldReplicasOnce<Value, Sum>(
   of: (values: readonly Value[]) => Sum,

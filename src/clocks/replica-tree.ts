@@ -1,9 +1,9 @@
 /**
  * A persistent B+tree from replica ids to values: what a replica map is made of once its writers are many.
  *
- * To read or set one of w entries costs O(log w). Versions share all nodes but the changed path, so whatever compares two of them
- * skips what they share, and what was computed for a node is known in all versions that have it. A node may hold few entries after
- * others were left out, but never none. Left out: equal content in equal nodes; compare entries.
+ * To read or set one of w entries costs O(log w). Versions share all nodes but the changed path, so whatever compares
+ * two of them skips what they share, and what was computed for a node is known in all versions that have it. A node may
+ * hold few entries after others were left out, but never none. Left out: equal content in equal nodes; compare entries.
  */
 import { findReplica, type ReplicaId } from './replica-id'
 
@@ -191,8 +191,8 @@ export function everyLeaf<Value>(node: Node<Value>, visit: (leaf: Leaf<Value>) =
 }
 
 /**
- * The node with each leaf replaced; `map` gives the same reference for one that it leaves as it is, and null for one that
- * it empties. Null if nothing is left.
+ * The node with each leaf replaced; `map` gives the same reference for one that it leaves as it is, and null for one
+ * that it empties. Null if nothing is left.
  */
 export function mapLeaves<Value, Next>(
   node: Node<Value>,
@@ -214,14 +214,20 @@ function mapKids<Value, Next>(
   const next = node.kids.map(kid => mapLeaves(kid, map, known))
   if (next.every((kid, i) => kid === (node.kids[i] as unknown))) return node as unknown as Node<Next>
   const kids = next.filter(kid => kid !== null)
-  return kids.length === 0 ? null : branchOf(node.starts.filter((_, i) => next[i] !== null), kids) // biome-ignore format: one line
+  return kids.length === 0
+    ? null
+    : branchOf(
+        node.starts.filter((_, i) => next[i] !== null),
+        kids,
+      )
 }
 
 /** What is called with an entry that two trees do not share; undefined stands for none. Returns whether to go on. */
 export type PairVisitor<A, B> = (id: ReplicaId, a: A | undefined, b: B | undefined) => boolean
 
 /**
- * Visits the entries in which two trees may differ, ascending, until the visitor returns false. Returns whether it never did.
+ * Visits the entries in which two trees may differ, ascending, until the visitor returns false. Returns whether it
+ * never did.
  *
  * O(d log w) for versions that share structure and differ in d entries, else O(w).
  */

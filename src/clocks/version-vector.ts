@@ -10,7 +10,10 @@ import { type VectorLike, vectorReader } from './input/vectors'
 import { type ReplicaId, replicaId } from './replica-id'
 import { everyDifferentReplica, getOf, joinReplicaMaps, type ReplicaMap } from './replica-map'
 
-/** A summary of the changes seen: for each replica, the counter up to which none is missing. An absent replica counts as 0. */
+/**
+ * A summary of the changes seen: for each replica, the counter up to which none is missing. An absent replica counts as
+ * 0.
+ */
 export type VersionVector = ReplicaMap<number>
 
 /** The result of comparing two clocks or versions in causal order. */

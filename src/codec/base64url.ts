@@ -1,8 +1,8 @@
 /**
  * Bytes as text that fits cookies, headers and links: base64url without padding (RFC 4648, section 5).
  *
- * One text for each sequence of bytes: what has other bits in its last character is no such text. Platforms have this under
- * several names, none of them everywhere.
+ * One text for each sequence of bytes: what has other bits in its last character is no such text. Platforms have this
+ * under several names, none of them everywhere.
  */
 
 const ascii = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

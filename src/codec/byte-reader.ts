@@ -2,8 +2,9 @@
  * Reads canonical bytes, trusting nothing: every length is checked against what is left before anything is allocated,
  * only the shortest forms are accepted, and every fault is one `DecodeError` with its offset.
  *
- * The format is described in `byte-writer.ts`. Memory stays below 128 times the input, no list being longer than the bytes
- * that are left, and a key unfolding to at most 127 shared units; packed parts may unfold to more, all together to `sizeMax`.
+ * The format is described in `byte-writer.ts`. Memory stays below 128 times the input, no list being longer than the
+ * bytes that are left, and a key unfolding to at most 127 shared units; packed parts may unfold to more, all together
+ * to `sizeMax`.
  */
 
 import {
@@ -45,7 +46,10 @@ export interface ByteReader extends Reader, Ahead {
 
 const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** From how many writers on what was seen is looked up by a hash, if so many bytes follow for each: to make it takes a look at all of them. */
+/**
+ * From how many writers on what was seen is looked up by a hash, if so many bytes follow for each: to make it takes a
+ * look at all of them.
+ */
 const manyWriters = 256
 const bytesPerWriter = 4
 
@@ -80,7 +84,10 @@ export interface ReusableReader extends ByteReader {
   begin(bytes?: Uint8Array, start?: number, end?: number, limits?: MemoryLimits, known?: readonly ReplicaId[]): void
 }
 
-/** A reader of nothing, until it begins. `failAs` reports the faults of an unpacked part, which has no offset in the message. */
+/**
+ * A reader of nothing, until it begins. `failAs` reports the faults of an unpacked part, which has no offset in the
+ * message.
+ */
 function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   let bytes: Uint8Array = nothing
   let end = 0
@@ -185,7 +192,8 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     if (reference > 0) return ids[reference - 1] as ReplicaId
     const name = text(uint())
     if (!isReplicaId(name)) fail('malformed', replicaIdForm, name)
-    // A message of a stream rarely names more than one new id, and a set of the known ones would cost more than the message.
+    // A message of a stream rarely names more than one new id, and a set of the known ones would cost more than the
+    // message.
     if (ids !== known) knownIds ??= new Set(ids)
     if (knownIds?.has(name) ?? ids.includes(name)) fail('non-canonical', 'a replica id that was not named before', name)
     knownIds?.add(name)
@@ -241,7 +249,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     return of
   }
 
-  /** Takes in the next dot: how far its counter is from the one before, whether its writer's id follows, whether it is gone. */
+  /**
+   * Takes in the next dot: how far its counter is from the one before, whether its writer's id follows, whether it is
+   * gone.
+   */
   function dotAt(jump: number, moved: boolean, gone: boolean): void {
     const before = dotRead.id
     const counter = dotRead.counter + unzigzag(jump)

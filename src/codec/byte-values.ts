@@ -10,7 +10,10 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 }
 
-/** A plain `Uint8Array` on memory of its own, which `JSON.stringify` writes as text. Where there are no bytes it is always the same. */
+/**
+ * A plain `Uint8Array` on memory of its own, which `JSON.stringify` writes as text. Where there are no bytes it is
+ * always the same.
+ */
 export function copyBytes(of: Uint8Array): Uint8Array {
   return of.length === 0 ? noBytes : withJson(new Uint8Array(of))
 }
@@ -35,7 +38,10 @@ export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
   return bytes
 }
 
-/** Returns a part of some bytes, to be read only. A view would give a small array memory of its own, which costs more than a copy. */
+/**
+ * Returns a part of some bytes, to be read only. A view would give a small array memory of its own, which costs more
+ * than a copy.
+ */
 export function partOfBytes(bytes: Uint8Array, start: number, end?: number): Uint8Array {
   return bytes.length > 64 ? bytes.subarray(start, end) : bytes.slice(start, end)
 }

@@ -5,16 +5,17 @@
  * - uint: varint. stamp: zigzag varint of how far (stamp - counter) moved since the stamp before.
  * - id: varint, 0 for a new id, which follows as text, else 1 + its index in order of first use.
  * - dot: varint of 4 × zigzag(counter - the counter written last) + 2 if the writer changed + 1 if gone; then the id.
- * - dots: the byte 0x18 for none; else for each entry a head and what the entry holds. The head's bits, lowest first: gone;
- *   the writer changed; another entry follows; two for the stamp (0 none, or as far from the counter as the stamp before, 1
- *   the stamp before, 2 it follows); two for the low bits of zigzag(counter - the counter written last); the rest of it
- *   follows as varint. Then the id if the writer changed, then the stamp.
- * - key: text: the byte 16 + 16 × shared prefix length + length of the rest, while these stay below 15 and 16, else 1 and both
- *   as varints; then the rest. Others: 0, then value.
- * - numbers: varint of 2 × their count + 1 if packed; then they as varints, packed from 64 bytes on: see `pack.ts`, behind the
- *   varint of the packed length. text: varint of 2 × the length in bytes + 1 if it is ill-formed; then UTF-8, or a varint a
- *   unit, packed in the same way.
- * - value: one tag byte, see `value-writer.ts`. list: varint count, then the items. text: varint length in bytes, UTF-8.
+ * - dots: the byte 0x18 for none; else for each entry a head and what the entry holds. The head's bits, lowest first:
+ *   gone; the writer changed; another entry follows; two for the stamp (0 none, or as far from the counter as the stamp
+ *   before, 1 the stamp before, 2 it follows); two for the low bits of zigzag(counter - the counter written last); the
+ *   rest of it follows as varint. Then the id if the writer changed, then the stamp.
+ * - key: text: the byte 16 + 16 × shared prefix length + length of the rest, while these stay below 15 and 16, else 1
+ *   and both as varints; then the rest. Others: 0, then value.
+ * - numbers: varint of 2 × their count + 1 if packed; then they as varints, packed from 64 bytes on: see `pack.ts`,
+ *   behind the varint of the packed length. text: varint of 2 × the length in bytes + 1 if it is ill-formed; then
+ *   UTF-8, or a varint a unit, packed in the same way.
+ * - value: one tag byte, see `value-writer.ts`. list: varint count, then the items. text: varint length in bytes,
+ *   UTF-8.
  */
 
 import { type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
@@ -55,7 +56,10 @@ export interface ByteWriter extends Writer, Ahead {
   at(id: ReplicaId, counter: number): void
 }
 
-/** Makes a writer. A stream goes on with the ids that were named before, and reuses a buffer whose first `kept` bytes stay. */
+/**
+ * Makes a writer. A stream goes on with the ids that were named before, and reuses a buffer whose first `kept` bytes
+ * stay.
+ */
 export function byteWriter(
   known: readonly ReplicaId[] = noIds,
   buffer?: Uint8Array,

@@ -14,10 +14,11 @@ import { frozenDate, isDate } from './date-values'
 import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
- * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain `Uint8Array`.
+ * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain
+ * `Uint8Array`.
  *
- * @throws InvariantError `value` for anything but JSON, bytes and valid dates, and for non-finite numbers, ill-formed strings, cycles, more than
- * 64 levels, or more than 2^20 arrays and objects. The message includes the path.
+ * @throws InvariantError `value` for anything but JSON, bytes and valid dates, and for non-finite numbers, ill-formed
+ * strings, cycles, more than 64 levels, or more than 2^20 arrays and objects. The message includes the path.
  *
  * @example
  * ```ts
@@ -31,7 +32,9 @@ export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
   return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
 }
 
-/** The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have. */
+/**
+ * The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have.
+ */
 interface Whole {
   readonly value: unknown
   readonly depthMax: number

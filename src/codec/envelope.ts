@@ -24,7 +24,10 @@ export function seal(body: Uint8Array, fingerprint: number, version = 1): Uint8A
   return bytes
 }
 
-/** Checks the frame, reads the body with `read`, and refuses what is left over. `readOther` may accept another type. Throws `DecodeError`. */
+/**
+ * Checks the frame, reads the body with `read`, and refuses what is left over. `readOther` may accept another type.
+ * Throws `DecodeError`.
+ */
 export function unseal<Body>(
   bytes: Uint8Array,
   fingerprint: number,

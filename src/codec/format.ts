@@ -1,8 +1,8 @@
 /**
  * The interfaces through which a data type encodes and decodes its state.
  *
- * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON (`json-writer.ts`). In JSON,
- * tuples and lists are nested arrays, and dots are strings such as `3@alice`.
+ * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON
+ * (`json-writer.ts`). In JSON, tuples and lists are nested arrays, and dots are strings such as `3@alice`.
  */
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
@@ -12,7 +12,10 @@ import type { DecodeCode } from './decode-error'
 /** Writes the state of a record type by name. */
 export type RecordWriter = (record: never, writer: Writer, state: readonly unknown[]) => void
 
-/** The encoder that a data type writes its state to. Equal states must make the same calls, so that their output is equal. */
+/**
+ * The encoder that a data type writes its state to. Equal states must make the same calls, so that their output is
+ * equal.
+ */
 export interface Writer {
   /** True if maps may be written in hash order, which is also canonical, instead of sorted by key. */
   readonly anyOrder?: boolean
@@ -58,7 +61,10 @@ export interface Writer {
   beginList(length: number): void
   beginTuple(): void
   end(): void
-  /** Writes the entries of a dot store in ascending order: each dot, its stamp if `stamped`, and the payload of a live dot. */
+  /**
+   * Writes the entries of a dot store in ascending order: each dot, its stamp if `stamped`, and the payload of a live
+   * dot.
+   */
   dots<Entry extends DotWithStamp>(
     entries: readonly Entry[],
     stamped: boolean,
@@ -125,7 +131,10 @@ export interface Reader {
   takeBytes?<Mark = true>(from: number, forDates?: Mark): boolean | Mark
   /** Reads what `Writer.extension` wrote; returns false if a dot store comes instead. @internal */
   extension?(): boolean
-  /** Reads the entries of a dot store in strictly ascending order. `read` builds each entry, and reads the payload of a live dot. */
+  /**
+   * Reads the entries of a dot store in strictly ascending order. `read` builds each entry, and reads the payload of a
+   * live dot.
+   */
   dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[]
   /** The largest accepted clock stamp. */
   readonly stampMax: number
@@ -164,11 +173,16 @@ export interface ReadDot {
  * @see docs/deltas-and-sync.md#decode-untrusted-input
  */
 export interface Limits {
-  /** The maximum size of a message in bytes, also after decompression. For JSON, the number of nodes. Default: 64 MiB. */
+  /**
+   * The maximum size of a message in bytes, also after decompression. For JSON, the number of nodes. Default: 64 MiB.
+   */
   readonly sizeMax?: number
   /** The maximum nesting depth of values. Default: 64. */
   readonly depthMax?: number
-  /** The largest accepted clock stamp, in milliseconds * 1024. Use it to reject changes from the future. Default: no limit. */
+  /**
+   * The largest accepted clock stamp, in milliseconds * 1024. Use it to reject changes from the future. Default: no
+   * limit.
+   */
   readonly stampMax?: number
   /** The `Schemas` of `types/contract.ts`: reads the bytes of other versions of the program. @internal */
   readonly schemas?: (() => object) | undefined
@@ -179,7 +193,9 @@ export interface MemoryLimits extends Limits {
   readonly memory?: Memory
 }
 
-/** A memory budget. The decoder reports estimated allocations in advance, and the budget throws when it is exhausted. */
+/**
+ * A memory budget. The decoder reports estimated allocations in advance, and the budget throws when it is exhausted.
+ */
 export interface Memory {
   take(bytes: number): void
   /** Sets the field that the following allocations belong to. */

@@ -6,7 +6,9 @@ import type { DotWithStamp, Writer } from './format'
 import { goneStamp } from './format'
 import { sizeWriter } from './size-writer'
 
-/** Adds the ids that `write` names. Keys of some types hold dots as text, so what follows an `@` there counts as one. */
+/**
+ * Adds the ids that `write` names. Keys of some types hold dots as text, so what follows an `@` there counts as one.
+ */
 export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void): void {
   const collector: Writer = Object.assign(sizeWriter(), {
     id: (id: ReplicaId) => void ids.add(id),

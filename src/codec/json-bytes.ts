@@ -1,10 +1,11 @@
 /**
  * Canonical JSON of values that hold bytes: these stand as `{ "$bytes": "AAEC" }`.
  *
- * A date stands as `{ "$bytes": { "date": 0 } }`. A key of its own would change the meaning of stored records that have it.
+ * A date stands as `{ "$bytes": { "date": 0 } }`. A key of its own would change the meaning of stored records that have
+ * it.
  *
- * A record of the application that looks like that gets one more `$`, so that neither is taken for the other. Left out: JSON
- * without bytes, in which every record is what it seems to be.
+ * A record of the application that looks like that gets one more `$`, so that neither is taken for the other. Left out:
+ * JSON without bytes, in which every record is what it seems to be.
  */
 import { fromBase64Url } from './base64url'
 import { isBytes, jsonOfBytes } from './byte-values'

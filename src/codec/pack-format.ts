@@ -3,8 +3,8 @@
  */
 
 /**
- * The symbols of two codes, whose lengths stand in one list. The main code has the 256 literals and 28 lengths of matches, the
- * other one distances: 46, so that the last one, below 2^23, fits in 32 bits beside its two small numbers.
+ * The symbols of two codes, whose lengths stand in one list. The main code has the 256 literals and 28 lengths of
+ * matches, the other one distances: 46, so that the last one, below 2^23, fits in 32 bits beside its two small numbers.
  */
 export const literals = 256
 export const mainSymbols = literals + 28
@@ -19,7 +19,9 @@ export const codePlaces = 1 << codeBits
 /** A symbol spans a quarter of a power of two of lengths, half of one of distances: 2^2 and 2^1 symbols for each. */
 export const lengthSplit = 2
 export const distanceSplit = 1
-/** The length of a code takes 4 bits. From here on, they and 4 more are a byte that repeats the last one, so many times. */
+/**
+ * The length of a code takes 4 bits. From here on, they and 4 more are a byte that repeats the last one, so many times.
+ */
 export const repeat = 0xb0
 export const repeatMin = 3
 export const repeatMax = repeatMin + 0xff - repeat
@@ -31,7 +33,10 @@ export function extraBits(symbol: number, split: number): number {
   return Math.max(0, (symbol >> split) - 1)
 }
 
-/** The first place of each symbol in a table of what 10 bits begin with, one for each code; last, where the two codes end. */
+/**
+ * The first place of each symbol in a table of what 10 bits begin with, one for each code; last, where the two codes
+ * end.
+ */
 export function placesOf(codes: Uint8Array): Int32Array {
   const places = new Int32Array(allSymbols + 2)
   const lengthOf = (symbol: number): number => codes[symbol] as number

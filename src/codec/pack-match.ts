@@ -1,11 +1,12 @@
 /**
  * Finds the cheapest way to say bytes as literals and matches of earlier bytes, at given costs: a shortest path.
  *
- * From the end to the start, since the cheapest way on from each place follows from those of the places behind it. A candidate
- * is worth a look only if it is longer than all nearer ones: so the last places of the same 3 and 4 bytes, and a few of 5.
+ * From the end to the start, since the cheapest way on from each place follows from those of the places behind it. A
+ * candidate is worth a look only if it is longer than all nearer ones: so the last places of the same 3 and 4 bytes,
+ * and a few of 5.
  *
- * @see Storer and Szymanski, Data Compression via Textual Substitution, 1982, whose costs are all alike; ours are the lengths
- * of the codes that a parse before gave, and only so many candidates are tried.
+ * @see Storer and Szymanski, Data Compression via Textual Substitution, 1982, whose costs are all alike; ours are the
+ * lengths of the codes that a parse before gave, and only so many candidates are tried.
  */
 import {
   distanceMax,
@@ -56,7 +57,8 @@ export function chains(bytes: Uint8Array): readonly Int32Array[] {
 /**
  * The cheapest parse at the costs of two codes, with at most `depth` candidates for each place. O(n · depth).
  *
- * The result holds for each place the best step from there: the length in 9 bits, 1 for a literal, and above it the distance.
+ * The result holds for each place the best step from there: the length in 9 bits, 1 for a literal, and above it the
+ * distance.
  */
 export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: Uint8Array, depth: number): Int32Array {
   const size = bytes.length
@@ -103,8 +105,8 @@ export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: U
 const skimBits = (size: number): number => (size > 0x10000 ? 17 : 14)
 
 /**
- * A quick parse: from the start on, with the last place of the same 4 bytes as the one candidate, and ever fewer looks where
- * nothing matches. O(n), a tenth of the time of a cheapest parse, whose steps are a fifth shorter.
+ * A quick parse: from the start on, with the last place of the same 4 bytes as the one candidate, and ever fewer looks
+ * where nothing matches. O(n), a tenth of the time of a cheapest parse, whose steps are a fifth shorter.
  */
 export function skim(bytes: Uint8Array): Int32Array {
   const size = bytes.length

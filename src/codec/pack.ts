@@ -1,7 +1,9 @@
 /**
- * Packs bytes, text and columns of small numbers: literals and matches of earlier bytes, in two canonical Huffman codes.
+ * Packs bytes, text and columns of small numbers: literals and matches of earlier bytes, in two canonical Huffman
+ * codes.
  *
- * The format stands in docs/internals/codec.md. All arithmetic is of integers, so equal bytes pack equally on every engine.
+ * The format stands in docs/internals/codec.md. All arithmetic is of integers, so equal bytes pack equally on every
+ * engine.
  */
 import type { Packer } from './format'
 import {
@@ -26,10 +28,16 @@ import { unpack } from './unpack'
 const packedMin = 64
 /** How many candidates a match has in each of the parses, of which each finds the costs for the next. */
 const depths = [2, 16] as const
-/** More bytes are packed quickly: the fewest bits would take a third of a second for each MB, in which nothing else happens. */
+/**
+ * More bytes are packed quickly: the fewest bits would take a third of a second for each MB, in which nothing else
+ * happens.
+ */
 const thoroughMax = 256 * 1024
 
-/** Where time matters, fewer bytes are stored, since finding the codes takes longer than a keystroke; more would take over 15 ms. */
+/**
+ * Where time matters, fewer bytes are stored, since finding the codes takes longer than a keystroke; more would take
+ * over 15 ms.
+ */
 const quickMin = 512
 const quickMax = 1024 * 1024
 
@@ -135,17 +143,19 @@ function write(size: number, symbols: readonly number[], codes: Uint8Array): Uin
   return length < out.length ? out.slice(0, length) : undefined
 }
 
-// Makes a Huffman code of bounded length, as the lengths of its codes: how many bits each symbol takes when it occurs so often.
+// Makes a Huffman code of bounded length, as the lengths of its codes: how many bits each symbol takes when it occurs
+// so often.
 //
-// If a code is too long, the rarest symbols count as more. That is not optimal as package-merge would be, but loses only a few
-// bytes in 25,000.
+// If a code is too long, the rarest symbols count as more. That is not optimal as package-merge would be, but loses
+// only a few bytes in 25,000.
 //
 // @see Huffman, A Method for the Construction of Minimum-Redundancy Codes, 1952; ours has codes of at most 10 bits.
 
 /** The lengths of a complete code of at most 10 bits, 0 for a symbol without code. Symbols 0 and 1 always have one. */
 export function codeLengths(counts: Int32Array, floor = 1): Uint8Array {
   const size = counts.length
-  // A node of the code's tree is its symbol, or a number from `size` on. Those without a parent wait, the lightest last.
+  // A node of the code's tree is its symbol, or a number from `size` on. Those without a parent wait, the lightest
+  // last.
   const weights = new Int32Array(2 * size)
   const parents = new Int32Array(2 * size)
   const waiting = new Int32Array(size)

@@ -1,6 +1,6 @@
 /**
- * Reads columns of numbers and text from bytes: short ones as they are, long ones packed, all together bounded in what they
- * unfold to.
+ * Reads columns of numbers and text from bytes: short ones as they are, long ones packed, all together bounded in what
+ * they unfold to.
  */
 import { isWellFormed } from '../clocks/replica-id'
 import { packMin } from './byte-format'

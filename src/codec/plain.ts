@@ -1,5 +1,6 @@
 /**
- * Views as plain JSON with one form for equal content, so that two views can be compared, shown, and written to a history.
+ * Views as plain JSON with one form for equal content, so that two views can be compared, shown, and written to a
+ * history.
  */
 import { copyBytes, isBytes } from './byte-values'
 import { isDate } from './date-values'
@@ -8,8 +9,8 @@ import { recordOf } from './value'
 /**
  * Converts a view to plain, sorted JSON, for example to compare it in a test.
  *
- * Maps with string keys become objects, other maps become arrays of pairs, and sets become arrays. Bytes and dates stay. Native and
- * replicated maps are both accepted.
+ * Maps with string keys become objects, other maps become arrays of pairs, and sets become arrays. Bytes and dates
+ * stay. Native and replicated maps are both accepted.
  *
  * @example
  * ```ts

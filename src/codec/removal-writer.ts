@@ -1,8 +1,8 @@
 /**
  * Tells whether a delta only removes, from what its type writes: then a store takes it that has no room for more.
  *
- * What removes names dots that are gone, elements that are deleted, or writes that hold nothing: no value of an `lwwMap`, `false`
- * in a `removeWinsSet`, the trash of a tree. Where it is not sure, the answer is no.
+ * What removes names dots that are gone, elements that are deleted, or writes that hold nothing: no value of an
+ * `lwwMap`, `false` in a `removeWinsSet`, the trash of a tree. Where it is not sure, the answer is no.
  */
 import type { Writer } from './format'
 import { sizeWriter } from './size-writer'

@@ -1,8 +1,10 @@
 /**
- * Unpacks what `pack` made, from bytes that nobody trusts: literals and matches of earlier bytes, in two canonical codes.
+ * Unpacks what `pack` made, from bytes that nobody trusts: literals and matches of earlier bytes, in two canonical
+ * codes.
  *
- * The first call matters most, when the engine has compiled nothing yet: so a whole code takes one look in a table, a match two
- * reads, and the engine copies. Bits come highest first, so that the codes of one symbol are neighbours in its table.
+ * The first call matters most, when the engine has compiled nothing yet: so a whole code takes one look in a table, a
+ * match two reads, and the engine copies. Bits come highest first, so that the codes of one symbol are neighbours in
+ * its table.
  */
 import {
   allSymbols,
@@ -49,9 +51,9 @@ const outputMemory = /* @__PURE__ */ memoryLender()
 /**
  * Unpacks the bytes in `[start, end)`, which must be one packed form and nothing else. O(size).
  *
- * Allocates nothing but a copy of the input before the size is at most `sizeMax`, and at most 295 times that of the input. Any
- * input gives bytes or a call of `fail`; the bytes are valid until the next call. Bytes have many packed forms, of which `pack`
- * gives one; all are accepted.
+ * Allocates nothing but a copy of the input before the size is at most `sizeMax`, and at most 295 times that of the
+ * input. Any input gives bytes or a call of `fail`; the bytes are valid until the next call. Bytes have many packed
+ * forms, of which `pack` gives one; all are accepted.
  */
 export function unpack(bytes: Uint8Array, start: number, end: number, sizeMax: number, fail: Fail): Uint8Array {
   const count = end - start
@@ -76,7 +78,10 @@ export function unpack(bytes: Uint8Array, start: number, end: number, sizeMax: n
   return out
 }
 
-/** Fills `out`, and gives where the next bit is. A read gives 32 bits from a whole byte on, so 25 or more that are ahead. */
+/**
+ * Fills `out`, and gives where the next bit is. A read gives 32 bits from a whole byte on, so 25 or more that are
+ * ahead.
+ */
 function copy(input: DataView, start: number, limit: number, table: Int32Array, out: Uint8Array, fail: Fail): number {
   const size = out.length
   const pairs = size < pairsMin ? undefined : pairsOf(table)
@@ -131,8 +136,8 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
 }
 
 /**
- * What the next bits are where they begin with a literal, else 0: it and one more if that is whole, in 8 bits each, then how many
- * they are, in 4, and how many bits they take, in 4.
+ * What the next bits are where they begin with a literal, else 0: it and one more if that is whole, in 8 bits each,
+ * then how many they are, in 4, and how many bits they take, in 4.
  */
 function pairsOf(table: Int32Array): Int32Array {
   const pairs = new Int32Array(codePlaces)
@@ -165,9 +170,10 @@ function readCodes(input: DataView, limit: number, codes: Uint8Array, fail: Fail
 }
 
 /**
- * What the next bits begin with, for all that 10 bits can be, first in the main code, then in that of distances: the least number
- * of a symbol, how many extra bits it has in 5 bits, and the length of its code in 4. Codes must be complete, so none has a
- * single symbol or none. Literals are numbers below 256, lengths of matches those from there on.
+ * What the next bits begin with, for all that 10 bits can be, first in the main code, then in that of distances: the
+ * least number of a symbol, how many extra bits it has in 5 bits, and the length of its code in 4. Codes must be
+ * complete, so none has a single symbol or none. Literals are numbers below 256, lengths of matches those from there
+ * on.
  */
 function tableOf(codes: Uint8Array, fail: Fail): Int32Array {
   const places = placesOf(codes)

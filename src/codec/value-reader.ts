@@ -1,5 +1,6 @@
 /**
- * Reads plain values and keys from bytes: the tags of `byte-writer.ts`, in their shortest forms only, nested no deeper than allowed.
+ * Reads plain values and keys from bytes: the tags of `byte-writer.ts`, in their shortest forms only, nested no deeper
+ * than allowed.
  */
 import { compareKeys, type Scalar } from '../core/collections/key'
 import { longMin, mediumMin, sharedPrefix, shortMin, unzigzag } from './byte-format'

@@ -113,9 +113,8 @@ function longLength(text: string): number {
 }
 
 /**
- * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 list, 8 record, 9 integer in 2 bytes, 10
- * in 3 bytes, 11 none where there may be none, 12 bytes, 13 date, 16 + n small integer,
- * 128 + n short text.
+ * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 list, 8 record, 9 integer in 2
+ * bytes, 10 in 3 bytes, 11 none where there may be none, 12 bytes, 13 date, 16 + n small integer, 128 + n short text.
  */
 export function writeValue(to: ByteOutput, of: unknown): void {
   if (of === null) byte(to, 0)

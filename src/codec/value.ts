@@ -1,5 +1,6 @@
 /**
- * Plain values that registers hold, JSON, bytes and dates: their types, limits and equality. `check-value.ts` validates them.
+ * Plain values that registers hold, JSON, bytes and dates: their types, limits and equality. `check-value.ts` validates
+ * them.
  */
 import { isBytes, sameBytes } from './byte-values'
 import { isDate } from './date-values'

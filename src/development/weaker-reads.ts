@@ -1,8 +1,8 @@
 /**
  * Reports reads of weaker values while the function of a strong change runs, and `assume`, which allows them.
  *
- * One report for the whole process: `meldkit` and `meldkit/store`, as ES modules and as CommonJS, may be loaded as separate copies.
- * Left out: what the report says (`guarantees/strong/handle-warnings.ts`).
+ * One report for the whole process: `meldkit` and `meldkit/store`, as ES modules and as CommonJS, may be loaded as
+ * separate copies. Left out: what the report says (`guarantees/strong/handle-warnings.ts`).
  */
 
 /** Is called with the name of the field that is read, and its guarantee. */

@@ -25,7 +25,10 @@ export type TextHandle = Pick<LocalHandle<AnyCrdt>, 'subscribe' | 'why'>
 export interface BindingOptions {
   /** The path to a text inside the field, such as `['todo-1', 'title']`. Default: the field itself. */
   readonly path?: Path | undefined
-  /** A field declared as `weak(carets())`. With it, users see each other's carets. One field serves all editors of a store. */
+  /**
+   * A field declared as `weak(carets())`. With it, users see each other's carets. One field serves all editors of a
+   * store.
+   */
   readonly carets?: CaretsHandle | undefined
   /** The name and color that other users see on this user's caret. */
   readonly user?: CaretUser | undefined
@@ -61,7 +64,9 @@ export interface EditorOptions extends Omit<BindingOptions, 'user'> {
 /** The options that can change while an editor is bound. */
 export type LiveOptions = Pick<EditorOptions, 'user' | 'readOnly'>
 
-/** The text that an editor shows, and the conversions between its offsets and the editor's positions, if those differ. */
+/**
+ * The text that an editor shows, and the conversions between its offsets and the editor's positions, if those differ.
+ */
 export type Positions<Position> = readonly [
   text: {
     readonly pin: (selection: TextSelection) => StableSelection | undefined
@@ -170,24 +175,28 @@ export interface EditorAdapter {
   readonly model?: (type: AnyCrdt) => TextModel
 }
 
-/** The methods with which a binding reports to the store. All positions refer to the content that the editor displays. */
+/**
+ * The methods with which a binding reports to the store. All positions refer to the content that the editor displays.
+ */
 export interface Editable extends Binding {
   /** The content that the editor starts with, as insertions. */
   readonly content: Changes
   /**
-   * Reports an edit as one change of the store. An insert lists all its marks. A retain lists the changed marks, with null to remove
-   * one.
+   * Reports an edit as one change of the store. An insert lists all its marks. A retain lists the changed marks, with
+   * null to remove one.
    *
    * If the field cannot store part of the edit, a later update corrects the editor.
    */
   readonly edit: (changes: Changes, options?: { readonly isUndoable?: boolean }) => void
-  /** Reports the selection. Also call it after each edit. Other users see the selection while the editor has the focus. */
+  /**
+   * Reports the selection. Also call it after each edit. Other users see the selection while the editor has the focus.
+   */
   readonly select: (selection: TextSelection, hasFocus: boolean) => void
   /** Reports the start or end of an IME composition. During one, edits form one undo step and updates wait. */
   readonly compose: (isComposing: boolean) => void
   /**
-   * Reports that the editor now holds unrelated content of `length` UTF-16 units. Edits are ignored until the next update
-   * restores the text.
+   * Reports that the editor now holds unrelated content of `length` UTF-16 units. Edits are ignored until the next
+   * update restores the text.
    */
   readonly reset: (length: number) => void
   /** Applies pending updates immediately, instead of in a microtask. */

@@ -1,5 +1,6 @@
 /**
- * Anchors: ranges that follow their text, for comments. These are free functions, so that a page without comments does not ship them.
+ * Anchors: ranges that follow their text, for comments. These are free functions, so that a page without comments does
+ * not ship them.
  */
 
 import { isInitialWriter } from '../clocks/initial-writer'
@@ -23,7 +24,8 @@ export interface AuthoredText {
 }
 
 /**
- * Returns an anchor for a range in an editor's own positions. Returns undefined while the editor does not display the text.
+ * Returns an anchor for a range in an editor's own positions. Returns undefined while the editor does not display the
+ * text.
  *
  * @throws InvariantError `argument` if `binding` is not a binding, or a position is invalid.
  *
@@ -60,7 +62,8 @@ export function anchorAt<Position>(
 }
 
 /**
- * Returns the range of an anchor in an editor's own positions. Returns undefined if the editor does not display its text yet.
+ * Returns the range of an anchor in an editor's own positions. Returns undefined if the editor does not display its
+ * text yet.
  *
  * The range is empty once all its text is deleted.
  *
@@ -152,7 +155,8 @@ function positionsOf<Position>(call: string, binding: BindingControls<Position>)
 }
 
 /**
- * Takes an offset back to the content that the editor displays. They differ while changes wait, as during a composition.
+ * Takes an offset back to the content that the editor displays. They differ while changes wait, as during a
+ * composition.
  *
  * Returns the first displayed offset that reaches it.
  */

@@ -1,8 +1,8 @@
 /**
  * Turns an edit in an editor into changes of the stored text.
  *
- * An editor shows every stored character, but maybe not its marks or its block, and it may add fillers. So its lines are compared with
- * those it had before, and only that difference is written.
+ * An editor shows every stored character, but maybe not its marks or its block, and it may add fillers. So its lines
+ * are compared with those it had before, and only that difference is written.
  */
 
 import { valuesEqual } from '../codec/value'
@@ -18,7 +18,8 @@ import type { Changes } from './changes'
 type Piece = readonly [line: number, ...Run]
 
 /**
- * Compares the lines of an editor before and after an edit. Pass whole top-level blocks, or one line if only its text changed.
+ * Compares the lines of an editor before and after an edit. Pass whole top-level blocks, or one line if only its text
+ * changed.
  *
  * @param stored the stored lines with the editor's fillers: the same texts as `older`.
  * @param caret where the edit ended, counted over `newer` with line feeds.
@@ -81,7 +82,10 @@ export function editOf(
   return [changes, blocks.map(block => (block ? (lines.next().value as Line) : filler()))]
 }
 
-/** New text with the mark of the character before it gets that mark as stored, such as a link with a title that the editor hides. */
+/**
+ * New text with the mark of the character before it gets that mark as stored, such as a link with a title that the
+ * editor hides.
+ */
 function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undefined, offset: number): Values {
   const [full, seen] = [stored, shown].map(line => sliced(line?.spans ?? [], offset - 1, offset)[0]?.marks)
   return Object.fromEntries(
@@ -132,8 +136,8 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Infi
 }
 
 /**
- * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a line adds a
- * whole line after it, and text that others type at that end stays before the new line.
+ * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a
+ * line adds a whole line after it, and text that others type at that end stays before the new line.
  */
 function keepLineFeeds(
   stored: readonly Line[],

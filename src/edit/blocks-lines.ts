@@ -67,8 +67,8 @@ export function sliced(spans: readonly Span[], from: number, to: number): Span[]
 }
 
 /**
- * Applies changes: the lines `from` up to `to` are to be replaced by `changed`. That has no fillers, and untouched lines keep their
- * identity in it. `changedLines([], content)[2]` reads a whole document.
+ * Applies changes: the lines `from` up to `to` are to be replaced by `changed`. That has no fillers, and untouched
+ * lines keep their identity in it. `changedLines([], content)[2]` reads a whole document.
  */
 export function changedLines(
   lines: readonly Line[],

@@ -1,5 +1,6 @@
 /**
- * Keeps tables rectangular under concurrent edits. Rows and columns have ids, so no single cell decides where a row starts.
+ * Keeps tables rectangular under concurrent edits. Rows and columns have ids, so no single cell decides where a row
+ * starts.
  */
 
 import { compact, paragraph, type Values } from './blocks'
@@ -87,7 +88,10 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   })
 }
 
-/** A new row can land between a row and its concurrently added first or last cell. While empty, that cell serves the new row. */
+/**
+ * A new row can land between a row and its concurrently added first or last cell. While empty, that cell serves the new
+ * row.
+ */
 function withoutStrays(rows: Row[]): Row[] {
   const main = new Map<unknown, number>()
   rows.forEach((row, y) => {

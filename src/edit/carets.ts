@@ -38,7 +38,8 @@ export interface ShownCaret extends TextSelection, Required<CaretUser> {
 export type CaretsHandle = WeakHandle<Presence<Caret>>
 
 /**
- * Creates the type of a weak field that shares the carets of all editors in a store. Pass the field as a binding's `carets` option.
+ * Creates the type of a weak field that shares the carets of all editors in a store. Pass the field as a binding's
+ * `carets` option.
  *
  * @example
  * ```ts
@@ -55,7 +56,10 @@ export function carets(): Presence<Caret> {
   return presence<Caret>()
 }
 
-/** Returns a function that reads the carets of others. `locate` returns undefined for a selection outside of the shown text. */
+/**
+ * Returns a function that reads the carets of others. `locate` returns undefined for a selection outside of the shown
+ * text.
+ */
 export function caretReader(
   handle: CaretsHandle | undefined,
   text: string,

@@ -11,8 +11,8 @@ import { replacements } from '../types/sequences/myers'
 /**
  * One difference between two values.
  *
- * A `set` reports a changed field, key or set element, where undefined means absent. A `splice` reports replaced list elements. Its
- * `index` assumes that the earlier differences were applied.
+ * A `set` reports a changed field, key or set element, where undefined means absent. A `splice` reports replaced list
+ * elements. Its `index` assumes that the earlier differences were applied.
  */
 export type Difference =
   | { readonly kind: 'set'; readonly path: Path; readonly before: unknown; readonly after: unknown }

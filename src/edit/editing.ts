@@ -92,8 +92,8 @@ export interface EditingHandle<T extends AnyCrdt> extends LocalHandle<T> {
    */
   readonly differencesSince: (version: FieldVersion) => readonly Difference[]
   /**
-   * Applies retain, insert and delete steps to a text or rich text. With `version`, the steps refer to that version, and later
-   * changes are kept.
+   * Applies retain, insert and delete steps to a text or rich text. With `version`, the steps refer to that version,
+   * and later changes are kept.
    *
    * @example
    * ```ts

@@ -1,5 +1,6 @@
 /**
- * Editors see only line feeds. A stored text may still hold `\r\n` or `\r` that a program wrote, and showing it must not change it.
+ * Editors see only line feeds. A stored text may still hold `\r\n` or `\r` that a program wrote, and showing it must
+ * not change it.
  */
 
 import { memoByIdentity } from '../core/base/memo'

@@ -1,8 +1,8 @@
 /**
  * How an editor with marks and blocks reads and writes a text.
  *
- * Its content always ends with a line feed, which carries the format of the last block. That one is stored only once it is needed, so
- * two users who start typing in an empty document share one paragraph. A plain text never stores it.
+ * Its content always ends with a line feed, which carries the format of the last block. That one is stored only once it
+ * is needed, so two users who start typing in an empty document share one paragraph. A plain text never stores it.
  */
 
 import { isPlainObject, type Json, valuesEqual } from '../codec/value'
@@ -20,9 +20,10 @@ import { hasMarks, marksOf, plainModel, type TextModel, textOf } from './text-mo
 /**
  * Returns the content model for an editor with marks and blocks, to pass to {@link editable}.
  *
- * @param isSupported Returns true for each mark that the editor supports. The remaining marks are hidden from the editor, but kept.
- * @param canOverlap Returns true for each mark that can cover the same text several times, as comments do. The editor then reads and
- * writes one value, or an array of values, and concurrent additions all stay.
+ * @param isSupported Returns true for each mark that the editor supports. The remaining marks are hidden from the
+ * editor, but kept.
+ * @param canOverlap Returns true for each mark that can cover the same text several times, as comments do. The editor
+ * then reads and writes one value, or an array of values, and concurrent additions all stay.
  *
  * @example
  * ```ts

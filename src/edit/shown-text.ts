@@ -1,8 +1,8 @@
 /**
  * Tracks how the content of an editor relates to a text in a store.
  *
- * The editor may lag behind, for instance during a composition. Its edits are then transformed over the changes that it has not shown. A
- * branch for each editor would do the same, but every branch is a writer that costs for ever.
+ * The editor may lag behind, for instance during a composition. Its edits are then transformed over the changes that it
+ * has not shown. A branch for each editor would do the same, but every branch is a writer that costs for ever.
  */
 
 import type { Dot } from '../clocks/dot'
@@ -52,7 +52,9 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   let repairs = model.repairs(base, 0, Infinity)
   let waiting = [repairs]
   let length = model.length(base)
-  /** `inexact`: the editor has other characters or marks, at the right positions. `lost`: its positions mean nothing. */
+  /**
+   * `inexact`: the editor has other characters or marks, at the right positions. `lost`: its positions mean nothing.
+   */
   let drift: 'inexact' | 'lost' | undefined
 
   const shownLength = (): number => lengthAfter(model.length(base), repairs)
@@ -120,8 +122,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       drift = 'lost'
     },
     pin({ anchor, head }) {
-      // A range holds on to its own characters, and a caret to the one before it. At the start of a block, that would move the caret
-      // into a block that is inserted there.
+      // A range holds on to its own characters, and a caret to the one before it. At the start of a block, that would
+      // move the caret into a block that is inserted there.
       const cursor = (at: number, other: number): Cursor => {
         const [text, end] = [textOf(base), plainModel.length(base)]
         const shown = waiting.reduce(moved, at)

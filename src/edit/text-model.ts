@@ -15,7 +15,10 @@ export interface TextModel {
   length(state: unknown): number
   /** Returns the steps from `older` to `newer`. Without `older`, returns the whole content as insertions. */
   changes(older: unknown, newer: unknown): Changes
-  /** Applies the steps. Returns false if the text cannot store them exactly. `read` returns the state with the edits made so far. */
+  /**
+   * Applies the steps. Returns false if the text cannot store them exactly. `read` returns the state with the edits
+   * made so far.
+   */
   write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
   /** @internal Returns steps that editors show on top of a state, though they are not stored. It looks near a range, and where the marks of `older` differ. */
   repairs?(state: unknown, from: number, to: number, older?: unknown): Changes

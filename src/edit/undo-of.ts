@@ -19,8 +19,8 @@ import { saveUndo } from './undo-storage'
 /** The options of {@link undoOf}. Only the first call for a set of fields applies them. */
 export interface UndoOptions {
   /**
-   * The longest pause, in milliseconds, between changes of one undo step. Use 0 for one step per change, or `Infinity` to end steps
-   * yourself. Default: 500.
+   * The longest pause, in milliseconds, between changes of one undo step. Use 0 for one step per change, or `Infinity`
+   * to end steps yourself. Default: 500.
    */
   readonly groupMs?: number | undefined
   /** The number of steps to keep. Default: 100. */
@@ -29,15 +29,18 @@ export interface UndoOptions {
   readonly persist?: boolean | undefined
 }
 
-/** The fields that the next undo and the next redo would change. Undefined if there is no step, or if it has a read-only field. */
+/**
+ * The fields that the next undo and the next redo would change. Undefined if there is no step, or if it has a read-only
+ * field.
+ */
 export interface UndoValue<Name extends string = string> {
   readonly undo: { readonly fields: readonly Name[] } | undefined
   readonly redo: { readonly fields: readonly Name[] } | undefined
 }
 
 /**
- * The result of an undo or redo. `kind` is `nothing` if no step had an effect. There are two receipts if it changed both eventual
- * and causal fields.
+ * The result of an undo or redo. `kind` is `nothing` if no step had an effect. There are two receipts if it changed
+ * both eventual and causal fields.
  */
 export interface UndoResult {
   readonly kind: 'undone' | 'redone' | 'nothing'
@@ -170,12 +173,14 @@ export interface UndoHandle<Name extends string = string> {
 const handles = /* @__PURE__ */ new WeakMap<UndoStack, { readonly names: string[]; readonly handle: UndoHandle }>()
 
 /**
- * Returns an undo history for some eventual and causal fields. It undoes this store's own changes and keeps those of other users.
+ * Returns an undo history for some eventual and causal fields. It undoes this store's own changes and keeps those of
+ * other users.
  *
- * Recording starts with the first call. The same fields, in any order, return the same history, and bound editors use it too.
+ * Recording starts with the first call. The same fields, in any order, return the same history, and bound editors use
+ * it too.
  *
- * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an option is
- * invalid.
+ * @throws InvariantError `argument` if a name is not an eventual or causal field, a custom type has no facets, or an
+ * option is invalid.
  * @throws InvariantError `argument` if a field is already in a history with other fields.
  *
  * @example

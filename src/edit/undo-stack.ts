@@ -1,5 +1,6 @@
 /**
- * Records the local changes of a store's fields, and undoes them. Every editor binding includes this file, so it loads the rest lazily.
+ * Records the local changes of a store's fields, and undoes them. Every editor binding includes this file, so it loads
+ * the rest lazily.
  */
 
 import { contextsDisjoint, emptyContext, joinContexts } from '../clocks/causal-context'

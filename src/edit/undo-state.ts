@@ -61,7 +61,10 @@ export interface UndoStack extends Steps {
   lastMs?: number | undefined
   /** Runs `change`, and records it with these options. */
   record<Result>(options: StepOptions, change: () => Result): Result
-  /** Undoes or redoes a step, and returns its selection. `selection` is for the way back, if the step lacks one. Returns undefined if there is nothing to do. */
+  /**
+   * Undoes or redoes a step, and returns its selection. `selection` is for the way back, if the step lacks one. Returns
+   * undefined if there is nothing to do.
+   */
   cross(direction: Direction, selection?: Json): Crossed | undefined
   can(direction: Direction): boolean
 }
@@ -91,7 +94,10 @@ export interface Track {
 export interface Recorder {
   readonly context: StoreContext
   readonly tracks: Map<LocalField, Track>
-  /** The editor that last used a text name or a carets field, as its function that undoes a step and restores the selection. */
+  /**
+   * The editor that last used a text name or a carets field, as its function that undoes a step and restores the
+   * selection.
+   */
   readonly editors: Map<unknown, UndoStack['cross']>
   /** The highest number of any step or stored record. */
   count: number
@@ -101,7 +107,10 @@ export interface Recorder {
   save?: () => void
 }
 
-/** Returns true if a version has the last change of an edit. A replica loses it if it is rejected, or if its writer is retired. */
+/**
+ * Returns true if a version has the last change of an edit. A replica loses it if it is rejected, or if its writer is
+ * retired.
+ */
 export function hasEdit(seen: CausalContext, { writer, after }: FieldEdit): boolean {
   return hasSeen(seen, writer, highestOf(after.seen, writer))
 }

@@ -1,5 +1,6 @@
 /**
- * Building blocks for custom data types: the `Crdt` interface, dot stores, lattices, and the states of the built-in types.
+ * Building blocks for custom data types: the `Crdt` interface, dot stores, lattices, and the states of the built-in
+ * types.
  *
  * @packageDocumentation
  */

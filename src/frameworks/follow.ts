@@ -6,7 +6,9 @@ import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../rooms/client/typ
 import type { StoreStatus } from '../store/status/status'
 import type { Subscribe } from '../store/watchers'
 
-/** A value that a component can subscribe to: a store, or any field except a session field, which is read with a token. */
+/**
+ * A value that a component can subscribe to: a store, or any field except a session field, which is read with a token.
+ */
 export interface Live<V> {
   /** The current value. It keeps the same reference until it changes. */
   readonly value: V
@@ -39,7 +41,9 @@ export function roomOf<S>(caller: string, path: RoomPath<S>, room: string): Watc
   return path.watch(room)
 }
 
-/** Returns `source` after checking that it is a store or a field with a value. `caller` names the function in the error. */
+/**
+ * Returns `source` after checking that it is a store or a field with a value. `caller` names the function in the error.
+ */
 export function checkedField<V>(caller: string, source: Live<V>): Live<V> {
   invariant(typeof source?.subscribe === 'function' && 'value' in source, 'argument', () => {
     return `${caller}: expected a store or a field, got ${show(source)}. Await open() first. For a session field, call read() instead.`

@@ -26,7 +26,8 @@ export type { Live, WithClientStatus, WithStatus } from './follow'
 export type { Sources, ValuesOf } from './sources'
 
 /**
- * Returns a read-only ref with the current value of a field or a whole store. It unsubscribes when the component or effect scope ends.
+ * Returns a read-only ref with the current value of a field or a whole store. It unsubscribes when the component or
+ * effect scope ends.
  *
  * Pass a getter or a ref if the field can be replaced, as with a prop: `useField(() => props.shop.cart)`.
  *

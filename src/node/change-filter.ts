@@ -1,7 +1,8 @@
 /**
  * Filters incoming changes before any part of them is applied.
  *
- * One filter serves all guarantees, so a rule holds whether a change arrives alone, in a snapshot, or through another peer.
+ * One filter serves all guarantees, so a rule holds whether a change arrives alone, in a snapshot, or through another
+ * peer.
  */
 
 import {
@@ -38,8 +39,8 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
   /** Every field that it would change, including fields of other schema versions. */
   readonly data: readonly string[]
   /**
-   * The values that these fields would have after the change. For a weak field, the writer's own value. Undefined for unknown
-   * fields.
+   * The values that these fields would have after the change. For a weak field, the writer's own value. Undefined for
+   * unknown fields.
    */
   readonly value: Values
 }
@@ -59,8 +60,9 @@ export function shownBy(fields: readonly string[], look: (field: string) => unkn
 }
 
 /**
- * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only whether the peer may
- * change these fields at all. Without fields, it asks about any strong or quorum field, also through an action.
+ * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only
+ * whether the peer may change these fields at all. Without fields, it asks about any strong or quorum field, also
+ * through an action.
  */
 export type ChangeFilter = (change: FilteredChange, isOfRights?: boolean) => string | undefined
 
@@ -72,8 +74,9 @@ export function onlyOf(change: FilteredChange, field: string): FilteredChange {
 /**
  * Describes what replicated data would gain by a merge: only what is new, with every field that differs after it.
  *
- * Who sends a change of others together with its removal leaves no difference, and yet nobody can add it any more. So with the `delta`
- * that came, a field counts as well if something unseen is named there; and all fields do if the sender may have removed what others made.
+ * Who sends a change of others together with its removal leaves no difference, and yet nobody can add it any more. So
+ * with the `delta` that came, a field counts as well if something unseen is named there; and all fields do if the
+ * sender may have removed what others made.
  */
 export function incomingOf(
   of: DataClass,
@@ -118,7 +121,10 @@ const viewIn =
     return field && fieldView(type, state as StructState, field.at)
   }
 
-/** Whether the latest change of somebody else shows nowhere. Earlier ones are mostly gone since their writer wrote again. */
+/**
+ * Whether the latest change of somebody else shows nowhere. Earlier ones are mostly gone since their writer wrote
+ * again.
+ */
 function hasLost(news: CausalContext, named: CausalContext, from: string): boolean {
   return news.ids.some(id => replicaIdParts(id).name !== from && highestOf(news, id) > highestOf(named, id))
 }
@@ -131,7 +137,10 @@ function namesDots({ tag, children }: AnyCrdt): boolean {
   return naming.test(tag) && children.every(([, child]) => namesDots(child))
 }
 
-/** The dots that a state names one by one, live or gone. `namesAll` is false if it carries fields, which may be of any type. */
+/**
+ * The dots that a state names one by one, live or gone. `namesAll` is false if it carries fields, which may be of any
+ * type.
+ */
 export function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
   let dots: CollectedDots
   if (state === type.bottom) return { dots: emptyContext(), namesAll: true }

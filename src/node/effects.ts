@@ -10,7 +10,10 @@ import type { ClassMessage, MembersMessage, NodeMessage } from './node-message'
 import type { Voting } from './node-state'
 import type { Part, StepContext, Timer } from './part'
 
-/** The number of a life that begins now: 51 bits, so two with one number would need an equal draw in an equal millisecond of a 9-minute cycle. */
+/**
+ * The number of a life that begins now: 51 bits, so two with one number would need an equal draw in an equal
+ * millisecond of a 9-minute cycle.
+ */
 export function lifeIn({ monotonicMs, random }: Moment): number {
   return (monotonicMs % 524_288) * 4_294_967_296 + random + 1
 }
@@ -66,7 +69,10 @@ export function persistVote(context: StepContext, key: string, value: Uint8Array
   context.voting = votingWith(context.voting, { token: persist(context, key, value) })
 }
 
-/** Sends an answer once all votes are on disk. It may show what an earlier ask has stored, which a crash would take back. */
+/**
+ * Sends an answer once all votes are on disk. It may show what an earlier ask has stored, which a crash would take
+ * back.
+ */
 export function answerWhenSaved<Message extends NodeMessage = never>(
   context: StepContext,
   to: string,

@@ -1,10 +1,11 @@
 /**
  * Sets of top-level fields, which may include all fields that other versions of the schema have.
  *
- * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these". Lists also
- * name the declared fields that their rules cover, for error messages.
+ * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these".
+ * Lists also name the declared fields that their rules cover, for error messages.
  *
- * The history of a class counts as one more field, which no rule covers. So a store without it follows the protocol of `read` lists.
+ * The history of a class counts as one more field, which no rule covers. So a store without it follows the protocol of
+ * `read` lists.
  */
 
 import { memoByIdentity } from '../core/base/memo'

@@ -1,5 +1,6 @@
 /**
- * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with connections adds.
+ * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with
+ * connections adds.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -80,13 +81,48 @@ export interface MembersRequest {
 
 /** A request for replicated data. `E` and `C` are the types of the eventual and the causal data, as structs. */
 export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
-  /** Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed nothing. An undo names the dots that it `undoes`. */
-  | { readonly kind: 'change'; readonly of: 'eventual'; readonly recipe: (edit: Edit<E>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
-  | { readonly kind: 'change'; readonly of: 'causal'; readonly recipe: (edit: Edit<C>) => unknown; readonly now?: number; readonly undoes?: CausalContext | undefined } // biome-ignore format: one line
-  /** Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the previous node of this store had. Answered in the same step. */
-  | { readonly kind: 'join'; readonly of: 'eventual'; readonly delta: Delta<E>; readonly isOwn?: true; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
-  | { readonly kind: 'join'; readonly of: 'causal'; readonly delta: Delta<C>; readonly isOwn?: true; readonly without?: readonly string[]; readonly exported?: Exported } // biome-ignore format: one line
-  /** Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a change. */
+  /**
+   * Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed
+   * nothing. An undo names the dots that it `undoes`.
+   */
+  | {
+      readonly kind: 'change'
+      readonly of: 'eventual'
+      readonly recipe: (edit: Edit<E>) => unknown
+      readonly now?: number
+      readonly undoes?: CausalContext | undefined
+    }
+  | {
+      readonly kind: 'change'
+      readonly of: 'causal'
+      readonly recipe: (edit: Edit<C>) => unknown
+      readonly now?: number
+      readonly undoes?: CausalContext | undefined
+    }
+  /**
+   * Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the previous node of this store
+   * had. Answered in the same step.
+   */
+  | {
+      readonly kind: 'join'
+      readonly of: 'eventual'
+      readonly delta: Delta<E>
+      readonly isOwn?: true
+      readonly without?: readonly string[]
+      readonly exported?: Exported
+    }
+  | {
+      readonly kind: 'join'
+      readonly of: 'causal'
+      readonly delta: Delta<C>
+      readonly isOwn?: true
+      readonly without?: readonly string[]
+      readonly exported?: Exported
+    }
+  /**
+   * Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a
+   * change.
+   */
   | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
   /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */
   | { readonly kind: 'attest'; readonly of: 'causal' }
@@ -99,7 +135,10 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */
   | { readonly kind: 'save' }
   | { readonly kind: 'flush' }
-  /** Replaces the records of eventual data by one, which frees what was deleted. Does nothing during a write. Not answered. */
+  /**
+   * Replaces the records of eventual data by one, which frees what was deleted. Does nothing during a write. Not
+   * answered.
+   */
   | { readonly kind: 'rewrite' }
 
 /** What a node answers when it went well. */

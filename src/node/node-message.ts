@@ -1,6 +1,6 @@
 /**
- * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and `wire/` encodes
- * them.
+ * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and
+ * `wire/` encodes them.
  */
 import type { OperationId } from '../core/base/operation-id'
 import type { Members } from './members'

@@ -30,7 +30,10 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly sync?: NodeSyncOptions
   /** How long changes gather before they are written; 0 if left out. */
   readonly groupMs?: number
-  /** Whether there is no disk: then records are asked for without their bytes, which would be made for nobody. False if left out. */
+  /**
+   * Whether there is no disk: then records are asked for without their bytes, which would be made for nobody. False if
+   * left out.
+   */
   readonly isVolatile?: boolean
   /** How often a member looks whether something can be compacted; 60,000 if left out. */
   readonly compactMs?: number
@@ -55,7 +58,9 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly clock: SteadyClock
   readonly eventual: ClassState<E>
   readonly causal: ClassState<C>
-  /** All causal data that were here when this life made its last change of them: whoever has that change has all of it. */
+  /**
+   * All causal data that were here when this life made its last change of them: whoever has that change has all of it.
+   */
   readonly past: CausalContext
   /** What is shared with peers that do not get all fields. */
   readonly partial: PartialState
@@ -69,7 +74,9 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   readonly voting: Voting
   /** The names of the parts that the schema does not need, and that a peer or a record has asked for. */
   readonly added: readonly string[]
-  /** Whether the timer runs after which a member looks whether something can be compacted: only while something changes. */
+  /**
+   * Whether the timer runs after which a member looks whether something can be compacted: only while something changes.
+   */
   readonly isCompacting: boolean
   /** The token of the last write that was asked for. */
   readonly token: number
@@ -121,7 +128,9 @@ export interface Voting {
   readonly held: readonly HeldAnswer[]
   /** Counts the proposals and the operation ids of this node since its start. */
   readonly runs: number
-  /** The members that the store was opened with. The disk overrides them, but they are trusted to name the current ones. */
+  /**
+   * The members that the store was opened with. The disk overrides them, but they are trusted to name the current ones.
+   */
   readonly given: readonly string[]
   /** Keys that this step has transferred to the next members. */
   readonly transferred: readonly string[]
@@ -148,7 +157,10 @@ interface TimedAsk {
   readonly call: number
   /** Undefined if an answer would not show how long it took. */
   readonly sentMs: number | undefined
-  /** The longest time that an answer counts as. It doubles with each later ask: without those, this process may have slept. */
+  /**
+   * The longest time that an answer counts as. It doubles with each later ask: without those, this process may have
+   * slept.
+   */
   readonly mostMs: number
 }
 
@@ -157,13 +169,16 @@ export interface StoreLimits extends Limits {
   /**
    * The approximate memory limit of one field, in bytes. Default: 256 MiB.
    *
-   * Text takes 2 bytes per character, and a map entry about 150 bytes plus its key and value. Deleted content counts until it is
-   * compacted.
+   * Text takes 2 bytes per character, and a map entry about 150 bytes plus its key and value. Deleted content counts
+   * until it is compacted.
    */
   readonly fieldBytesMax?: number
   /** The approximate memory limit of all fields together, in bytes. Default: 384 MiB. */
   readonly storeBytesMax?: number
-  /** The maximum number of writers in the history. Each run of a store that changes something adds one. Default: 1,000,000. */
+  /**
+   * The maximum number of writers in the history. Each run of a store that changes something adds one. Default:
+   * 1,000,000.
+   */
   readonly writersMax?: number
 }
 

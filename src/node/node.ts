@@ -35,7 +35,10 @@ import { settingsOf } from './replicated/settings'
 import { clockAt, rightClock } from './steady-clock'
 import { loadMembers } from './wire/members-codec'
 
-/** The code of a node besides the kernel. Its functions may throw while a module is not loaded; the caller then repeats the step. */
+/**
+ * The code of a node besides the kernel. Its functions may throw while a module is not loaded; the caller then repeats
+ * the step.
+ */
 export interface NodeCode extends ReplicatedCode, OutboxCode {
   /** Tracks the versions of the schema. Without it, only bytes of the own version are read. */
   readonly schema?: Part
@@ -54,10 +57,12 @@ export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
 /**
  * The machine of each node of a store.
  *
- * A local change is answered in the same step and costs no bytes until it is written or sent. Each start has new writers, so nothing
- * that a crash took back is made again under the same dot. Only after a clean end may it keep its writers (`handover.ts`).
+ * A local change is answered in the same step and costs no bytes until it is written or sent. Each start has new
+ * writers, so nothing that a crash took back is made again under the same dot. Only after a clean end may it keep its
+ * writers (`handover.ts`).
  *
- * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is changed then.
+ * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is
+ * changed then.
  */
 export function node(options: NodeOptions, code: NodeCode): (self: Self, own?: OwnPart) => NodeMachine {
   const settings = { ...settingsOf(options, code), ...code, options: options.topology }
@@ -213,16 +218,104 @@ function beginStep(
   parts: readonly Part[],
   findPart: StepContext['findPart'],
 ): StepContext {
-  const { life, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = state // biome-ignore format: one line
+  const {
+    life,
+    eventual,
+    causal,
+    past,
+    partial,
+    outbox,
+    schema,
+    handover,
+    members,
+    isRemoved,
+    voting,
+    added,
+    isCompacting,
+    token,
+    saved,
+    damaged,
+    kept,
+  } = state
   const moment = { wallMs, monotonicMs, random }
   const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
-  return { self, moment, parts, findPart, effects: [], local: [], gained: [], joined: [], membersFrom: undefined, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  return {
+    self,
+    moment,
+    parts,
+    findPart,
+    effects: [],
+    local: [],
+    gained: [],
+    joined: [],
+    membersFrom: undefined,
+    life,
+    clock,
+    eventual,
+    causal,
+    past,
+    partial,
+    outbox,
+    schema,
+    handover,
+    members,
+    isRemoved,
+    voting,
+    added,
+    isCompacting,
+    token,
+    saved,
+    damaged,
+    kept,
+  }
 }
 
 function stateOf(context: StepContext): NodeState {
-  const { self, moment, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } = context // biome-ignore format: one line
+  const {
+    self,
+    moment,
+    life,
+    clock,
+    eventual,
+    causal,
+    past,
+    partial,
+    outbox,
+    schema,
+    handover,
+    members,
+    isRemoved,
+    voting,
+    added,
+    isCompacting,
+    token,
+    saved,
+    damaged,
+    kept,
+  } = context
   const aheadMs = moment.wallMs - moment.monotonicMs
-  return { self, aheadMs, life, clock, eventual, causal, past, partial, outbox, schema, handover, members, isRemoved, voting, added, isCompacting, token, saved, damaged, kept } // biome-ignore format: one line
+  return {
+    self,
+    aheadMs,
+    life,
+    clock,
+    eventual,
+    causal,
+    past,
+    partial,
+    outbox,
+    schema,
+    handover,
+    members,
+    isRemoved,
+    voting,
+    added,
+    isCompacting,
+    token,
+    saved,
+    damaged,
+    kept,
+  }
 }
 
 type Properties = Record<string, unknown>

@@ -15,9 +15,11 @@ import type { PeerEvent } from './peer-event'
 import type { BlobReader, BlobWriter } from './wire/blobs'
 
 /**
- * One mechanism of a node, such as agreement or presence. The kernel calls its hooks; all of them are optional and pure.
+ * One mechanism of a node, such as agreement or presence. The kernel calls its hooks; all of them are optional and
+ * pure.
  *
- * A hook replaces its state in the context and adds effects. It must not change anything else: a step may be dropped and repeated.
+ * A hook replaces its state in the context and adds effects. It must not change anything else: a step may be dropped
+ * and repeated.
  */
 export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequest, Timers = Timer> {
   /** The `to` of its messages, the first item of its timers, and the prefix of its records (`name/…`). */
@@ -54,7 +56,10 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   epochEntered?(context: StepContext & State): void
   /** The members have changed. Called once the node has no other work in this step. */
   membersChanged?(context: StepContext & State): void
-  /** This member has lost data. The part drops its damaged records, and restarts operations that have counted its own vote. */
+  /**
+   * This member has lost data. The part drops its damaged records, and restarts operations that have counted its own
+   * vote.
+   */
   votesLost?(context: StepContext & State): void
   /** Moves its data to new members, if members keep it. */
   readonly transfers?: Transfers<State>
@@ -87,8 +92,8 @@ export interface MessageCodec<Message = NodeMessage> {
   /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
   read(from: BlobReader, limits: Limits, kind: string | undefined): Message
   /**
-   * Adapts a message for 0ea9a66 if `isLate`, else for 4cafbd4. Both close the connection at a date among values, and the latter
-   * also at bytes. Returns undefined to drop it.
+   * Adapts a message for 0ea9a66 if `isLate`, else for 4cafbd4. Both close the connection at a date among values, and
+   * the latter also at bytes. Returns undefined to drop it.
    */
   forEarlier?(message: Message, isLate: boolean): Message | undefined
 }
@@ -108,7 +113,9 @@ export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
 export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   moment: Moment
   parts: readonly Part[]
-  /** Returns a part that the schema does not need; undefined for an unknown name. Throws while its code is not loaded. */
+  /**
+   * Returns a part that the schema does not need; undefined for an unknown name. Throws while its code is not loaded.
+   */
   readonly findPart: (name: string) => Part | undefined
   readonly effects: NodeEffect[]
   /** Messages to the node itself. */

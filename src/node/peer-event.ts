@@ -11,9 +11,15 @@ export type PeerEvent =
       readonly peer: string
       /** What the peer is to this node; undefined between equals, such as tabs. */
       readonly role?: PeerRole | undefined
-      /** The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if left out. */
+      /**
+       * The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if
+       * left out.
+       */
       readonly hidden?: readonly string[] | undefined
-      /** The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if left out. */
+      /**
+       * The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if
+       * left out.
+       */
       readonly denied?: readonly string[] | undefined
       /** The read rules that apply to the peer. */
       readonly readers?: RowReaders | undefined

@@ -57,7 +57,10 @@ function peerStatus(state: NodeState, name: string): PeerStatus {
   // Neighbors that each reach the server exchange only their pending changes.
   const { role, upstream, contacts } = state.outbox
   const isApart = eventual === undefined && role === 'follower' && name !== upstream && contacts.get(name)?.hello
-  const [behind, ahead] = [{ eventual: 0, causal: 0 }, { eventual: 0, causal: 0 }] // biome-ignore format: one line
+  const [behind, ahead] = [
+    { eventual: 0, causal: 0 },
+    { eventual: 0, causal: 0 },
+  ]
   for (const of of classes) {
     const { seen } = shownOf(state, of)
     const theirs = knownBy(state, of, name, { eventual, causal }[of]?.seen)

@@ -1,6 +1,6 @@
 /**
- * What a node makes of its wall clock: for a while after a great jump it goes by the time before, and it corrects a clock that others have
- * found to be fast.
+ * What a node makes of its wall clock: for a while after a great jump it goes by the time before, and it corrects a
+ * clock that others have found to be fast.
  */
 
 import { stampMax } from '../clocks/hlc'
@@ -24,10 +24,16 @@ const doubtMs = 10_000
 /** Somebody has set the clock: what others have said of it does not hold any more. */
 const setMs = 60_000
 
-/** A month before stamps end, in 2074. A later clock is wrong: with its time nothing could be written, and no server could correct it. */
+/**
+ * A month before stamps end, in 2074. A later clock is wrong: with its time nothing could be written, and no server
+ * could correct it.
+ */
 const latestMs = Math.floor(stampMax / 1024) - 30 * 86_400_000
 
-/** What is known after the clocks were read again. `aheadMs` is by how much the wall clock was ahead of the monotonic one before. */
+/**
+ * What is known after the clocks were read again. `aheadMs` is by how much the wall clock was ahead of the monotonic
+ * one before.
+ */
 export function clockAt(clock: SteadyClock, aheadMs: number, { wallMs, monotonicMs }: Moment): SteadyClock {
   const { fastMs, jump } = clock
   const nowMs = wallMs - monotonicMs

@@ -16,7 +16,8 @@ import { type Delta, makeDelta } from './replica'
  * Works for sequences, such as texts and rich texts, and for structs that contain only those.
  *
  * @throws InvariantError `argument` if the vector includes changes that the version has not seen.
- * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with `history: false`.
+ * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with
+ * `history: false`.
  *
  * @example
  * ```ts

@@ -1,10 +1,11 @@
 /**
  * Chain hashes, which detect that one dot identifies two different changes.
  *
- * Each change has a hash over its content and the hash of the writer's previous change. For each run of dots, a replica keeps a mark
- * at the end, a mark just before the start unless that is 1, and up to eight checkpoints. Checkpoints are chosen by hash, so the
- * marks depend only on the dots seen. Different hashes for one change mean a fork: an id was used twice, or an old version was
- * edited again. A fork that no mark covers is found only by comparing the histories change by change.
+ * Each change has a hash over its content and the hash of the writer's previous change. For each run of dots, a replica
+ * keeps a mark at the end, a mark just before the start unless that is 1, and up to eight checkpoints. Checkpoints are
+ * chosen by hash, so the marks depend only on the dots seen. Different hashes for one change mean a fork: an id was
+ * used twice, or an old version was edited again. A fork that no mark covers is found only by comparing the histories
+ * change by change.
  */
 
 import { type CausalContext, type Runs, runReaching } from '../clocks/causal-context'
@@ -73,7 +74,8 @@ export function emptyChains(): Chains {
 }
 
 /**
- * The marks that both sides know together, as far as `seen`, the dots of both, calls for; `a` itself when `b` adds none.
+ * The marks that both sides know together, as far as `seen`, the dots of both, calls for; `a` itself when `b` adds
+ * none.
  *
  * @throws ForkedReplicaError when the sides know one change by different hashes.
  */
@@ -92,10 +94,14 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   })
 }
 
-/** Returns a writer's marks after its next change, which makes its dots `runs`. The change starts right after the last mark. */
+/**
+ * Returns a writer's marks after its next change, which makes its dots `runs`. The change starts right after the last
+ * mark.
+ */
 export function extendMarks(marks: readonly Mark[], mark: Mark, runs: Runs): readonly Mark[] {
   const at = marks.length - 1
-  // The last mark was kept because the run ended with it. As a checkpoint it stays, and the oldest one of the run may give way.
+  // The last mark was kept because the run ended with it. As a checkpoint it stays, and the oldest one of the run may
+  // give way.
   const next = marks.slice()
   next[isCheckpoint(marks[at] as Mark) ? at + 1 : at] = mark
   const oldest = next.length - 2 - checkpointsMax

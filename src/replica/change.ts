@@ -1,8 +1,8 @@
 /**
  * Edits a replica: one recipe produces one change and one delta.
  *
- * The new version is built with transient builders, but the function is pure to its caller. Every change uses a contiguous range of
- * at least one dot, even a removal, so version vectors cover all edits.
+ * The new version is built with transient builders, but the function is pure to its caller. Every change uses a
+ * contiguous range of at least one dot, even a removal, so version vectors cover all edits.
  */
 
 import { type CausalContext, emptyContext } from '../clocks/causal-context'
@@ -18,7 +18,9 @@ import { seedingOf } from './seeding'
 
 /** Options for {@link change}. */
 export interface ChangeOptions {
-  /** The wall time in whole milliseconds since 1970, such as `Date.now()`. Default: none, so stamps are Lamport times. */
+  /**
+   * The wall time in whole milliseconds since 1970, such as `Date.now()`. Default: none, so stamps are Lamport times.
+   */
   readonly now?: number
 }
 
@@ -65,8 +67,8 @@ export function changeInScope<T extends AnyCrdt>(
 }
 
 /**
- * A change that edits nothing: its one dot stands for all that its writer had seen, since in causal order nobody has the one without
- * the other.
+ * A change that edits nothing: its one dot stands for all that its writer had seen, since in causal order nobody has
+ * the one without the other.
  */
 export function attest<T extends AnyCrdt>(type: T, replica: Replica<T>): readonly [Replica<T>, Delta<T>] {
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, 0))

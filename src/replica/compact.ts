@@ -1,9 +1,9 @@
 /**
  * The verb that drops what is kept only for changes that may still arrive, once none can.
  *
- * A compaction is a change like any other: it takes a dot, and its delta names what goes. So the state stays a function of
- * the dots seen, and a replica that never compacts, or comes back after years, merges it like any removal. Left out: what
- * is stable. That is for whoever knows the members, see `matrix-clock.ts`.
+ * A compaction is a change like any other: it takes a dot, and its delta names what goes. So the state stays a function
+ * of the dots seen, and a replica that never compacts, or comes back after years, merges it like any removal. Left out:
+ * what is stable. That is for whoever knows the members, see `matrix-clock.ts`.
  */
 
 import { contextOf, emptyContext, prefixOf } from '../clocks/causal-context'
@@ -14,16 +14,17 @@ import type { AnyCrdt, Scope, State } from '../types/contract'
 import type { Delta, Replica } from './replica'
 import { changeInScope } from './verbs'
 
-// Source: Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014), section 5, causal stability. Unlike
-// the paper, we list the dropped entries in a delta. docs/internals/replica.md explains why.
+// Source: Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014), section 5, causal
+// stability. Unlike the paper, we list the dropped entries in a delta. docs/internals/replica.md explains why.
 /**
  * Removes tombstones and overwritten values that no future change can need. Returns `[next, delta]`, like `change`.
  *
  * The visible value does not change, here or on replicas that receive the delta in causal order.
  *
- * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged everything that each
- * member wrote before seeing them.
- * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a gap.
+ * @param stable The dots that every member has seen, usually from `stableVector`. This replica must have merged
+ * everything that each member wrote before seeing them.
+ * @throws InvariantError `argument` if `stable` includes dots that this replica has not seen, or has seen only after a
+ * gap.
  * @throws InvariantError `counter-exhausted` or `clock-exhausted`, like `change`.
  *
  * @example

@@ -1,5 +1,6 @@
 /**
- * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has seen.
+ * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has
+ * seen.
  */
 
 import {
@@ -18,8 +19,8 @@ import { emptyChains, latestStamp, marksWithin } from './chain'
 import { merge } from './merge'
 import { type Delta, deltaOf, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 
-// Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV, join
-// decompositions.
+// Source: Enes, Almeida, Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019), section IV,
+// join decompositions.
 /** Returns the smallest delta that has the same effect on `older` as merging `newer`. */
 export function diff<T extends AnyCrdt>(type: T, newer: Delta<T>, older: Delta<T>): Delta<T> {
   const claimed = claim(newer.seen, older.seen)
@@ -56,8 +57,8 @@ export function loggedChanges<T extends AnyCrdt>(
 }
 
 /**
- * The dots that a diff counts as seen: of each run of `newer` that `older` does not have wholly, what lies above the part
- * that `older` has from the start. It ends where the run ends, since only there the chain's hash is known.
+ * The dots that a diff counts as seen: of each run of `newer` that `older` does not have wholly, what lies above the
+ * part that `older` has from the start. It ends where the run ends, since only there the chain's hash is known.
  */
 function claim(newer: CausalContext, older: CausalContext): CausalContext {
   return mapDifferentReplicas(newer, older, (runs, known = []) => {
@@ -77,7 +78,10 @@ function findsByDots(type: AnyCrdt, state: unknown): boolean {
   return type.selects === true && type.remembersAll?.(state) === true
 }
 
-/** Returns what `diff` needs of a replica that has seen just these dots, or undefined if the type has no history that far back. */
+/**
+ * Returns what `diff` needs of a replica that has seen just these dots, or undefined if the type has no history that
+ * far back.
+ */
 function versionAt<T extends AnyCrdt>(type: T, { state }: Delta<T>, seen: CausalContext): Delta<T> | undefined {
   if (type.at === undefined) return undefined
   try {

@@ -59,14 +59,17 @@ function slotAt(part: ArrayPart, index: number): number {
   return slot + index - start
 }
 
-/** Returns what a finished draft knows about each item. `fromAt` returns the index of the row whose draft a cell held. */
+/**
+ * Returns what a finished draft knows about each item. `fromAt` returns the index of the row whose draft a cell held.
+ */
 export function traceIn(
   finished: Part,
   fromAt: (cells: object, slot: number) => number | undefined,
 ): (index: number) => Trace {
   const part = finished as ArrayPart
   const { view, viewLength, cells, assigned } = part
-  // A number that equals another one has not moved, as after `votes[0]++` and `votes[1]++`, unless numbers were only swapped.
+  // A number that equals another one has not moved, as after `votes[0]++` and `votes[1]++`, unless numbers were only
+  // swapped.
   const slots = [...assigned].filter(slot => typeof view[slot] === 'number')
   const sorted = (numberAt: (slot: number) => unknown): string => slots.map(numberAt).sort().join()
   const isCounted = !part.isReordered && sorted(slot => view[slot]) !== sorted(slot => cells.get(slot))

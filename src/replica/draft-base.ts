@@ -1,5 +1,6 @@
 /**
- * What Immer's `original` and `current` show of a view: the view, with a read-only `Map` or `Set` for each map or set in it.
+ * What Immer's `original` and `current` show of a view: the view, with a read-only `Map` or `Set` for each map or set
+ * in it.
  *
  * Maps and sets are not copied: they read from the view.
  */

@@ -34,7 +34,10 @@ export interface Part<View = object> {
   draft: object
   /** Whether the recipe has written to this part or below it. */
   isModified: boolean
-  /** Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the stack. */
+  /**
+   * Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the
+   * stack.
+   */
   finish(resolve: Resolve, later: (task: () => void) => void): object
   /** The keys in which the next value of a map or set differs from the view. */
   changed?(): readonly Scalar[]

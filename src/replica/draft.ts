@@ -1,9 +1,9 @@
 /**
  * Edits by assignment: the result of a draft of the view becomes edits.
  *
- * Drafts behave like those of Immer, and Immer's functions accept them. Immer's own drafts copy each map or array that they touch.
- * Ours record what was touched, and each type's `reconcile` looks only at that. Only this file imports Immer, so applications without
- * drafts do not bundle it.
+ * Drafts behave like those of Immer, and Immer's functions accept them. Immer's own drafts copy each map or array that
+ * they touch. Ours record what was touched, and each type's `reconcile` looks only at that. Only this file imports
+ * Immer, so applications without drafts do not bundle it.
  */
 
 import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
@@ -25,7 +25,9 @@ import { type Delta, emptyDelta, type Replica } from './replica'
 import { restoreBytes } from './restore-bytes'
 import { changeInScope } from './verbs'
 
-/** The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first. */
+/**
+ * The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first.
+ */
 export type Draftable<View> = Json extends View ? View : MutableView<View>
 
 /** The mapping that {@link Draftable} applies to each member of a union. */
@@ -41,8 +43,8 @@ export type MutableView<View> = View extends string | number | boolean | null | 
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe without a return statement returns void
 export type DraftResult<View> = Draftable<View> | View | undefined | void
 
-// Unlike in Immer (https://immerjs.github.io/immer/), the recipe's result is reconciled instead of becoming the next state. Nothing
-// that the recipe assigns is frozen, and there are no patches.
+// Unlike in Immer (https://immerjs.github.io/immer/), the recipe's result is reconciled instead of becoming the next
+// state. Nothing that the recipe assigns is frozen, and there are no patches.
 /**
  * Edits a replica by mutating a draft of its value, as in Immer. Returns `[next, delta]`, like `change`.
  *
@@ -50,7 +52,8 @@ export type DraftResult<View> = Draftable<View> | View | undefined | void
  *
  * @param recipe Mutates the draft or returns a replacement. It must be synchronous.
  * @throws InvariantError `value` if a type cannot hold an assigned value. The message includes the path.
- * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's errors.
+ * @throws InvariantError `argument` if a custom type has no facets. Also throws like `change`, and rethrows Immer's
+ * errors.
  *
  * @example
  * ```ts
@@ -148,7 +151,9 @@ function open(this: Run, parent: Part, key: unknown, value: unknown, own: unknow
   return partOf(own, { session: this, parent, key })?.draft ?? value
 }
 
-/** Replaces the drafts in a value with their results. The application's own objects are changed in place, as in Immer. */
+/**
+ * Replaces the drafts in a value with their results. The application's own objects are changed in place, as in Immer.
+ */
 function finish(session: Run, value: unknown): unknown {
   const tasks: (() => void)[] = []
   const later = (task: () => void): void => void tasks.push(task)
@@ -221,9 +226,11 @@ function hintsOf(session: Run): ReconcileHints {
 }
 
 /**
- * Returns what Immer's `original`, `current` and `produce` read from a draft: its base, whether it is modified, and its content.
+ * Returns what Immer's `original`, `current` and `produce` read from a draft: its base, whether it is modified, and its
+ * content.
  *
- * Some builds of Immer shorten the names of these fields. So they are recognized by their values in a true draft of the same kind.
+ * Some builds of Immer shorten the names of these fields. So they are recognized by their values in a true draft of the
+ * same kind.
  */
 function stateForImmer({ draft, view, isModified }: Part): object {
   const [empty, before, after] = sampleOf(

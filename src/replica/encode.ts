@@ -1,8 +1,8 @@
 /**
  * Encodes replicas and deltas as canonical bytes. For JSON, see `json.ts`.
  *
- * Replicas with the same changes encode to the same bytes, regardless of merge order and replica id. docs/internals/codec.md
- * describes the layout.
+ * Replicas with the same changes encode to the same bytes, regardless of merge order and replica id.
+ * docs/internals/codec.md describes the layout.
  */
 
 import { type CausalContext, subtractContexts } from '../clocks/causal-context'
@@ -93,7 +93,8 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     let last: Mark = { counter: 0, hash: 0, stamp: 0 }
     writer.list(marks, mark =>
       writer.tuple(() => {
-        // The format needs ascending stamps. A merge can bring others, if a server has replaced some of a writer's stamps.
+        // The format needs ascending stamps. A merge can bring others, if a server has replaced some of a writer's
+        // stamps.
         const stamp = mark.stamp > last.stamp ? mark.stamp : replacementStamp(last.stamp + 1)
         writer.after(last.counter, mark.counter)
         writer.uint(mark.hash)

@@ -1,8 +1,9 @@
 /**
  * The undo history of one replica: an immutable value that is kept next to the document and never sent.
  *
- * A change is recorded as the states before and after it, which share most of their memory. Consecutive changes form one pair, so a
- * burst of typing keeps only its start and end. This history holds no remote changes and does not outlive its replica.
+ * A change is recorded as the states before and after it, which share most of their memory. Consecutive changes form
+ * one pair, so a burst of typing keeps only its start and end. This history holds no remote changes and does not
+ * outlive its replica.
  */
 
 import { contextLeq, subtractContexts } from '../clocks/causal-context'
@@ -93,7 +94,8 @@ export function undoHistory<T extends AnyCrdt>(
  * Adds a local change to an undo history, and clears the redo stack.
  *
  * @param before The replica before the change.
- * @param after The replica after the change, with nothing merged in between. If it equals `before`, the history is unchanged.
+ * @param after The replica after the change, with nothing merged in between. If it equals `before`, the history is
+ * unchanged.
  * @throws InvariantError `argument` if the two differ by more than the replica's own changes.
  *
  * @example

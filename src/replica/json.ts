@@ -48,8 +48,9 @@ export interface DeltaJson {
   /** The type's identity on the wire, see {@link shapeOf}. */
   readonly type: string
   /**
-   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values contain bytes
-   * or dates. Bytes are written in base64url as `{ "$bytes": "AAEC" }`, and dates as `{ "$bytes": { "date": 0 } }`.
+   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values
+   * contain bytes or dates. Bytes are written in base64url as `{ "$bytes": "AAEC" }`, and dates as
+   * `{ "$bytes": { "date": 0 } }`.
    */
   readonly names: 0 | 1 | 2 | 3
   /** For each writer: its id, its runs of dots, and its marks as counter, hash and stamp. */

@@ -1,8 +1,8 @@
 /**
  * The next change of a writer in few bytes: what it does, and by how much its counter and stamp have grown.
  *
- * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both sides know
- * which change that is (`stream.ts`, `node/sync/brief.ts`).
+ * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both
+ * sides know which change that is (`stream.ts`, `node/sync/brief.ts`).
  */
 import { rangeContext, subtractContexts } from '../clocks/causal-context'
 import { counterMax } from '../clocks/dot'
@@ -23,7 +23,10 @@ export interface NextChange {
   readonly mark: Mark
 }
 
-/** Which change a delta is, if it is a single one that follows another; undefined for a first one and for several as one. */
+/**
+ * Which change a delta is, if it is a single one that follows another; undefined for a first one and for several as
+ * one.
+ */
 export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange | undefined {
   const { names, seen, chains, state } = delta
   if (!names || countReplicas(seen) !== 1) return undefined

@@ -24,7 +24,8 @@ export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): bool
 }
 
 /**
- * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are ignored.
+ * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are
+ * ignored.
  *
  * @example
  * ```ts

@@ -1,8 +1,8 @@
 /**
  * Where the bytes of a version go, so that growth of metadata can be seen and tested for.
  *
- * The version is written by the byte writer itself, and its length is looked at before and after each key and value: the
- * numbers follow the format without knowing it.
+ * The version is written by the byte writer itself, and its length is looked at before and after each key and value:
+ * the numbers follow the format without knowing it.
  */
 import { byteWriter } from '../codec/byte-writer'
 import { seal } from '../codec/envelope'
@@ -34,8 +34,8 @@ export interface Overhead {
 /**
  * Breaks down the encoded size of a version into content and metadata.
  *
- * Watch `metadataPerEntry` and `history` in a test to notice metadata that grows faster than the data. Replicas with the same
- * changes report the same numbers.
+ * Watch `metadataPerEntry` and `history` in a test to notice metadata that grows faster than the data. Replicas with
+ * the same changes report the same numbers.
  *
  * @throws InvariantError `argument` if a custom type has no facets.
  *

@@ -19,8 +19,8 @@ export type Path = readonly Scalar[]
 /**
  * Returns the retain, insert and delete steps that turn the text of `older` into the text of `newer`.
  *
- * The versions may be in any order, or on different branches. At one position, inserts come before deletes. A final retain is
- * omitted, so equal texts produce no steps.
+ * The versions may be in any order, or on different branches. At one position, inserts come before deletes. A final
+ * retain is omitted, so equal texts produce no steps.
  *
  * @param path The path to a text inside a struct or map, such as `['notes']`.
  * @throws InvariantError `argument` if there is no text at the path.
@@ -60,8 +60,8 @@ export interface CursorOptions {
  *
  * If its element is deleted, the cursor stays in the gap.
  *
- * @throws InvariantError `argument` if the index is not a whole number from 0 to the length, or there is no text or list at the
- * path.
+ * @throws InvariantError `argument` if the index is not a whole number from 0 to the length, or there is no text or
+ * list at the path.
  *
  * @example
  * ```ts

@@ -25,7 +25,8 @@ export interface PortableCodec<T extends AnyCrdt> {
 /**
  * Creates a codec for a type whose structs gain and lose fields between releases. Create one per type and reuse it.
  *
- * @param earlier The types of other releases. They are needed to read custom types, and removed fields in bytes from plain `encode`.
+ * @param earlier The types of other releases. They are needed to read custom types, and removed fields in bytes from
+ * plain `encode`.
  *
  * @example
  * ```ts

@@ -20,7 +20,8 @@ export interface ReconcileOptions extends ChangeOptions {
 }
 
 /**
- * Edits a replica so that its value becomes `next`, writing only the differences. Returns `[replica, delta]`, like `change`.
+ * Edits a replica so that its value becomes `next`, writing only the differences. Returns `[replica, delta]`, like
+ * `change`.
  *
  * Omitted struct fields keep their value. Omitted map keys and set elements are removed.
  *

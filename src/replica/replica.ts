@@ -1,8 +1,8 @@
 /**
  * Replicas as immutable values: the changes seen, the resulting state, and the writer's id.
  *
- * A delta is the same without an id, and `merge` accepts both. Every version can still be read, compared, merged and branched.
- * Storage and sync are in `node/`.
+ * A delta is the same without an id, and `merge` accepts both. Every version can still be read, compared, merged and
+ * branched. Storage and sync are in `node/`.
  */
 
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'
@@ -20,8 +20,8 @@ export interface Delta<T extends AnyCrdt> {
   readonly ahead: CausalContext
   readonly chains: Chains
   /**
-   * True if it lists every dot that it has seen, live or removed, as the delta of a change does. A merge then visits only those
-   * dots. In a replica, snapshot or diff this is false, and a dot that is seen but absent counts as removed.
+   * True if it lists every dot that it has seen, live or removed, as the delta of a change does. A merge then visits
+   * only those dots. In a replica, snapshot or diff this is false, and a dot that is seen but absent counts as removed.
    */
   readonly names: boolean
   /** The largest clock stamp of its changes. */
@@ -130,8 +130,8 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
 // The latest deltas that a replica made or merged, for `changesSince`: between 512 and 1,024 of them.
 //
 // Two generations of a linked list, newest first. Prepending shares everything with older versions; when the young
-// generation is full it becomes the old one, and what was old is let go. Left out: anything older, for which a reader is
-// sent the state.
+// generation is full it becomes the old one, and what was old is let go. Left out: anything older, for which a reader
+// is sent the state.
 
 /** A linked list of deltas, newest first. `null` is the empty list. */
 export interface DeltaLink<Delta> {

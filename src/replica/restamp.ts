@@ -75,9 +75,11 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
 }
 
 /**
- * Returns the state of a change in which each restored value above `limit` has the stamp of the write that it replaces in `held`.
+ * Returns the state of a change in which each restored value above `limit` has the stamp of the write that it replaces
+ * in `held`.
  *
- * An undo restores a register's value under its old stamp. With a new one, it would win over writes that it had lost to.
+ * An undo restores a register's value under its old stamp. With a new one, it would win over writes that it had lost
+ * to.
  */
 export function withRestoredLowered(type: AnyCrdt, change: Delta<AnyCrdt>, held: unknown, limit: number): unknown {
   const isRestored = ({ stamp }: DotWithStamp): boolean => stamp > limit && stamp !== change.stamp

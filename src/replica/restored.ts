@@ -1,10 +1,10 @@
 /**
  * Tracks the current dot of each write that an undo restored. The map is persistent and part of the undo history.
  *
- * A restored write has two aliases: the dot known to the change that made it, and the dot known to the change that removed it. When
- * one of these changes is undone or redone again, the fresh dot replaces its alias. Repeated undo and redo therefore keep two
- * entries per write. A write with nested parts keeps all aliases, because changes to the parts use them. The oldest entries are
- * evicted first, and an undo skips a write whose entry was evicted.
+ * A restored write has two aliases: the dot known to the change that made it, and the dot known to the change that
+ * removed it. When one of these changes is undone or redone again, the fresh dot replaces its alias. Repeated undo and
+ * redo therefore keep two entries per write. A write with nested parts keeps all aliases, because changes to the parts
+ * use them. The oldest entries are evicted first, and an undo skips a write whose entry was evicted.
  */
 import { type Dot, dotText } from '../clocks/dot'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../core/collections/champ'
@@ -46,7 +46,9 @@ export function restoredAs(dots: RestoredDots, dot: Dot): Dot {
   }
 }
 
-/** The map after a change was crossed that brought the write of `from` back under `to`; `keeps` all its names. O(log n). */
+/**
+ * The map after a change was crossed that brought the write of `from` back under `to`; `keeps` all its names. O(log n).
+ */
 export function noteRestored(
   dots: RestoredDots,
   from: Dot,

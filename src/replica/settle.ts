@@ -99,7 +99,10 @@ export function rebaseDelta<T extends AnyCrdt>(
   return withSeeds(state === delta.state ? change : withState(type, delta, state))
 }
 
-/** Returns the seeds that a change needs, and that only rejected changes had brought. Returns undefined if `type` lacks one of them. */
+/**
+ * Returns the seeds that a change needs, and that only rejected changes had brought. Returns undefined if `type` lacks
+ * one of them.
+ */
 function droppedSeeds(
   type: AnyCrdt,
   delta: Delta<AnyCrdt>,
@@ -125,7 +128,10 @@ export function lostSeeds(type: AnyCrdt, old: Delta<AnyCrdt>, next: Delta<AnyCrd
   )
 }
 
-/** Returns true if a change edits the field of a seed, and brings no initial content for it, not even that of another schema. */
+/**
+ * Returns true if a change edits the field of a seed, and brings no initial content for it, not even that of another
+ * schema.
+ */
 export function omitsSeed({ state, seen }: Delta<AnyCrdt>, seed: Seed): boolean {
   const { name } = replicaIdParts(writerOf(seed))
   return !seed.isUntouched(state) && !seedWriters(seen).some(id => replicaIdParts(id).name === name)

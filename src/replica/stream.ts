@@ -1,8 +1,8 @@
 /**
  * Encodes deltas compactly over one connection, using state that both ends keep.
  *
- * Each delta that is sent or received produces the next {@link DeltaStream}. Ids are sent once. A writer's next change omits its
- * header, which follows from the previous change. The connection must provide order, delivery and checksums.
+ * Each delta that is sent or received produces the next {@link DeltaStream}. Ids are sent once. A writer's next change
+ * omits its header, which follows from the previous change. The connection must provide order, delivery and checksums.
  */
 
 import type { ReplicaId } from '../clocks/replica-id'
@@ -57,7 +57,8 @@ export function deltaStream(): DeltaStream {
   return { ids: [], marks: emptyReplicaMap(), isOpen: false, buffer: undefined }
 }
 
-// O(delta). The first message has the type's header. A known writer's next change costs one or two bytes plus its content.
+// O(delta). The first message has the type's header. A known writer's next change costs one or two bytes plus its
+// content.
 /**
  * Encodes a delta as the next message of a stream. Returns the bytes and the stream to use for the next call.
  *

@@ -1,5 +1,6 @@
 /**
- * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected edit.
+ * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected
+ * edit.
  *
  * Load this file lazily: it imports the undo code of all types.
  */
@@ -28,7 +29,8 @@ const noneRestored: Restored = { find: dot => dot, note: () => undefined }
 /**
  * Returns true if an undo gives another value for a change as it was made than for its rebased form.
  *
- * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every type.
+ * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every
+ * type.
  *
  * @param isAffected True if the change needed a rebase, or removes dots of a rejected one.
  */
@@ -65,7 +67,9 @@ export function undoRevealsVoid(
   return reveals
 }
 
-/** Returns true if a change may overwrite rejected content, which the history of a concurrent change would still have. */
+/**
+ * Returns true if a change may overwrite rejected content, which the history of a concurrent change would still have.
+ */
 export function mayHideVoid(type: AnyCrdt, change: unknown, was: unknown, now: unknown): boolean {
   return (
     hasPlainWrites(type, change) ||

@@ -1,7 +1,8 @@
 /**
  * Local undo and redo. Each produces one ordinary change that every replica merges as usual.
  *
- * The inverse is computed on demand from the states around the change and the current state, so it accounts for later edits.
+ * The inverse is computed on demand from the states around the change and the current state, so it accounts for later
+ * edits.
  */
 
 import type { AnyCrdt, Restored, Scope, State } from '../types/contract'
@@ -25,11 +26,11 @@ export interface Undone<T extends AnyCrdt> {
   readonly changed: boolean
 }
 
-// Remote writes stay, even under a key that the group created, and a value that they overwrote is not reverted. Deleted text and
-// list elements keep their identity, and return once every deletion of them is undone. Other removed or replaced content returns as
-// a new write, so undoing one removal on two replicas restores a counter's amount twice. Lattices only grow and are skipped.
-// O(d log n) for a group that touched d keys, plus O(w) for w writers.
-// Source: Stewen & Kleppmann, "Undo and Redo Support for Replicated Registers" (PaPoC 2024). We cover all types, and a restored
+// Remote writes stay, even under a key that the group created, and a value that they overwrote is not reverted. Deleted
+// text and list elements keep their identity, and return once every deletion of them is undone. Other removed or
+// replaced content returns as a new write, so undoing one removal on two replicas restores a counter's amount twice.
+// Lattices only grow and are skipped. O(d log n) for a group that touched d keys, plus O(w) for w writers. Source:
+// Stewen & Kleppmann, "Undo and Redo Support for Replicated Registers" (PaPoC 2024). We cover all types, and a restored
 // value keeps the rank of the write that it replaces, so it does not override a write that had won over that one.
 /**
  * Reverts the newest group of recorded changes, and keeps the edits of other replicas.

@@ -1,5 +1,6 @@
 /**
- * The public verbs that stores also use. Each repairs arguments that are copies (`copies.ts`), and calls the function of the same name.
+ * The public verbs that stores also use. Each repairs arguments that are copies (`copies.ts`), and calls the function
+ * of the same name.
  *
  * A store makes all its versions itself. It calls those functions directly, so a page does not load the repair.
  */
@@ -59,14 +60,14 @@ export function branch<T extends AnyCrdt>(type: T, from: Replica<T>, id: string)
 /**
  * Edits a replica and returns `[next, delta]`. Merge the delta into other replicas to apply the change there.
  *
- * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the error is
- * rethrown.
+ * If the recipe does nothing, the result is the same replica and an empty delta. If it throws, nothing changes and the
+ * error is rethrown.
  *
  * @param recipe Receives the type's mutators. It must be synchronous and must not keep them.
  * @throws InvariantError `argument` if the recipe returns a promise or `now` is invalid.
  * @throws InvariantError `value` if the type cannot hold a value.
- * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica, or `clock-exhausted` after a stamp from the year
- * 2074.
+ * @throws InvariantError `counter-exhausted` after 2^50 - 1 dots of one replica, or `clock-exhausted` after a stamp
+ * from the year 2074.
  *
  * @example
  * ```ts
@@ -133,7 +134,8 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delt
 /**
  * Returns the smallest delta that has the same effect on `older` as merging `newer`.
  *
- * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included again.
+ * The versions may be concurrent. If `older` has a gap in a writer's history, the changes after the gap are included
+ * again.
  *
  * @throws ForkedReplicaError if the versions contain different changes under the same dot.
  *
@@ -189,10 +191,11 @@ export interface EncodeOptions {
 }
 
 /**
- * Explains a value: returns the writes that produce it (`winners`) and the concurrent writes that are kept but hidden (`losers`).
+ * Explains a value: returns the writes that produce it (`winners`) and the concurrent writes that are kept but hidden
+ * (`losers`).
  *
- * For a map, each write has its `key`, and the writes that make a key present are included. Below a key, only the child is
- * explained.
+ * For a map, each write has its `key`, and the writes that make a key present are included. Below a key, only the child
+ * is explained.
  *
  * @param path Field names, map keys and set elements, from the outside in. Default: the whole value.
  * @throws InvariantError `argument` if the path does not exist, or a custom type on it has no facets.

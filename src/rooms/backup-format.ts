@@ -1,5 +1,6 @@
 /**
- * The bytes of a backup: `MB` and the version 1, then a `checked` frame with two saved rooms (`records.ts`), the room and its versions.
+ * The bytes of a backup: `MB` and the version 1, then a `checked` frame with two saved rooms (`records.ts`), the room
+ * and its versions.
  */
 
 import { concatBytes, isBytes } from '../codec/byte-values'

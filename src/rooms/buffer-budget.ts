@@ -1,7 +1,9 @@
 /**
- * Bounds what all connections of a server hold together: unfinished messages, frames that wait, and output that is not read.
+ * Bounds what all connections of a server hold together: unfinished messages, frames that wait, and output that is not
+ * read.
  *
- * Above the budget it closes the connections that have held the most for the longest. Their clients retry, and lose nothing.
+ * Above the budget it closes the connections that have held the most for the longest. Their clients retry, and lose
+ * nothing.
  */
 
 import type { Clock } from '../store/platform'

@@ -1,8 +1,10 @@
 /**
- * The rooms that have work left: feeds that may be behind, or follow-ups. A room registers before the write that causes the work.
+ * The rooms that have work left: feeds that may be behind, or follow-ups. A room registers before the write that causes
+ * the work.
  *
  * Each process looks for entries that nobody works on, as after a crash or an outage of a feed, and opens those rooms.
- * An entry is the room, the id of a process and a number, separated by spaces. One for follow-ups ends with the time to open the room.
+ * An entry is the room, the id of a process and a number, separated by spaces. One for follow-ups ends with the time to
+ * open the room.
  */
 
 import { randomBytes } from 'node:crypto'

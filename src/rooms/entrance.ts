@@ -1,5 +1,6 @@
 /**
- * The listener of a server of rooms: it finds the room in each URL, and tells clients from connections that another process forwards.
+ * The listener of a server of rooms: it finds the room in each URL, and tells clients from connections that another
+ * process forwards.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'

@@ -8,7 +8,8 @@ import { decodeRoom, encodeRoom, isExport } from './records'
 import { openSession } from './storages'
 
 /**
- * Makes a closed storage forget its room, so that the next room to open it adopts its data. A running server has `copy` for that.
+ * Makes a closed storage forget its room, so that the next room to open it adopts its data. A running server has `copy`
+ * for that.
  *
  * @throws StorageError `locked` if the storage is in use.
  *

@@ -35,7 +35,10 @@ export function lanes(): Lanes {
 /** The pauses before each retry of `onChange`. */
 const retriesMs = [250, 500, 1000, 2000, 4000]
 
-/** Returns a function that reports changed fields. Those that change during a call, or before its retry, join the next call. */
+/**
+ * Returns a function that reports changed fields. Those that change during a call, or before its retry, join the next
+ * call.
+ */
 export function changeReporter(
   { lanes, clock }: { readonly lanes: Lanes; readonly clock: Clock },
   room: string,

@@ -68,7 +68,8 @@ export async function openRoom(
   const session = await openSession(storage, kind.clock)
   try {
     const stored = identityIn(session.records)
-    // A server that has lost its disk learns the generation from its first client. The store refuses the data of another room.
+    // A server that has lost its disk learns the generation from its first client. The store refuses the data of
+    // another room.
     const identity = [stored ?? wanted].find(each => each !== undefined && roomNameIn(each) === name) ?? name
     const isDeleted = isTombstone(session.records) && session.exported === undefined
     const isRefused = isDeleted && wanted !== undefined && wanted !== identity

@@ -1,8 +1,9 @@
 /**
  * Reads the stream of a room in an engine.
  *
- * It follows the stream only while a caller waits, since following costs queries. Each time it starts with the message that it read
- * last. An engine that has lost data may give out the same positions again, and only that message shows it.
+ * It follows the stream only while a caller waits, since following costs queries. Each time it starts with the message
+ * that it read last. An engine that has lost data may give out the same positions again, and only that message shows
+ * it.
  */
 
 import { checksum } from '../codec/checksum'

@@ -1,8 +1,9 @@
 /**
- * Claims a room in an engine, and stores it there. A write resolves once it has been read back with no other claim before it.
+ * Claims a room in an engine, and stores it there. A write resolves once it has been read back with no other claim
+ * before it.
  *
- * The owner keeps all records in memory. If the engine loses data, the owner claims the room again and writes them back.
- * `room-log.ts` has the content of the stream.
+ * The owner keeps all records in memory. If the engine loses data, the owner claims the room again and writes them
+ * back. `room-log.ts` has the content of the stream.
  */
 
 import { show } from '../core/base/error'

@@ -1,4 +1,7 @@
-/** Lists, deletes, copies, backs up and restores rooms. It works on their records, so strong fields and every storage are covered. */
+/**
+ * Lists, deletes, copies, backs up and restores rooms. It works on their records, so strong fields and every storage
+ * are covered.
+ */
 
 import { randomBytes } from 'node:crypto'
 import { invariant, show } from '../core/base/error'

@@ -1,8 +1,9 @@
 /**
  * Bounds the memory of all rooms of a server together.
  *
- * Above the budget, no client opens another room, and large changes are rejected. Small changes may use a reserve, so that one greedy
- * writer does not cost others what they type. A room that grows beyond the reserve loses its clients, whose changes wait for later.
+ * Above the budget, no client opens another room, and large changes are rejected. Small changes may use a reserve, so
+ * that one greedy writer does not cost others what they type. A room that grows beyond the reserve loses its clients,
+ * whose changes wait for later.
  */
 
 import { getHeapStatistics } from 'node:v8'
@@ -50,7 +51,10 @@ const countMs = 250
 
 export const heapBytesMax = (): number => getHeapStatistics().heap_size_limit
 
-/** Returns the memory budget. On a small heap, the limits of each room shrink with it, since they also bound what one message decodes to. */
+/**
+ * Returns the memory budget. On a small heap, the limits of each room shrink with it, since they also bound what one
+ * message decodes to.
+ */
 export function memoryOf({ budget, limits }: RoomServerOptions): {
   readonly bytesMax: number
   readonly options: Pick<RoomServerOptions, 'limits'>

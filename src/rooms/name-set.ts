@@ -10,7 +10,10 @@ import { ignore } from './waiting'
 export const nameSetSchema = () => ({ names: eventual(addWinsSet<string>()) })
 type Names = Store<ReturnType<typeof nameSetSchema>>['names']
 
-/** `add` and `remove` resolve once the change is saved. With `isFresh`, a call first receives all that other processes have saved. */
+/**
+ * `add` and `remove` resolve once the change is saved. With `isFresh`, a call first receives all that other processes
+ * have saved.
+ */
 export interface NameSet {
   readonly all: (isFresh: boolean) => Promise<readonly string[]>
   readonly add: (name: string) => Promise<void>

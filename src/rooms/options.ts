@@ -26,7 +26,9 @@ export interface RoomRequest {
   readonly address: string
 }
 
-/** A client's permissions in a room, such as `{ user, write: ['notes'] }`. `{}` grants read-only access to all fields. */
+/**
+ * A client's permissions in a room, such as `{ user, write: ['notes'] }`. `{}` grants read-only access to all fields.
+ */
 export interface RoomPermissions<User = unknown> extends Omit<Permissions, 'members' | 'user'> {
   /** Plain data about the user, up to 4 KB. Rules receive it, and the client reads it as `status().user`. */
   readonly user?: User
@@ -34,7 +36,10 @@ export interface RoomPermissions<User = unknown> extends Omit<Permissions, 'memb
   readonly until?: Date | number
 }
 
-/** The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the client. */
+/**
+ * The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the
+ * client.
+ */
 export type RoomAdmission<User = unknown> = boolean | string | Refusal | RoomPermissions<User>
 
 /** The argument of a room hook. The server closes `store` together with the room. */
@@ -74,8 +79,8 @@ export const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observ
 /**
  * The basic options of `rooms`. Only `port` or `server` is required. `RoomServerOptions` has all.
  *
- * Each room's store receives `replica`, `sync`, `connections`, `limits` and `observer`. It is the only member of its room, and its
- * default name is `server`.
+ * Each room's store receives `replica`, `sync`, `connections`, `limits` and `observer`. It is the only member of its
+ * room, and its default name is `server`.
  *
  * @see docs/rooms.md
  */
@@ -87,7 +92,8 @@ export interface RoomsOptions<S = unknown, User = unknown>
   /** The maximum number of connections across all rooms. Default: 10,000. */
   readonly connectionsMax?: number
   /**
-   * Returns false for an unknown room, so that its clients are refused and stop reconnecting. It runs before `authorize`.
+   * Returns false for an unknown room, so that its clients are refused and stop reconnecting. It runs before
+   * `authorize`.
    *
    * Default: the first authorized client creates the room.
    */
@@ -110,7 +116,9 @@ export interface RoomsOptions<S = unknown, User = unknown>
   readonly load?: (room: string) => Uint8Array | null | undefined | Promise<Uint8Array | null | undefined>
   /** Stores the bytes of a whole room, as an alternative to `storage`. It is retried until it succeeds. */
   readonly save?: (room: string, bytes: Uint8Array) => unknown
-  /** The time to batch changes before `save` is called. Strong and quorum changes are saved immediately. Default: 2 s. */
+  /**
+   * The time to batch changes before `save` is called. Strong and quorum changes are saved immediately. Default: 2 s.
+   */
   readonly saveAfter?: Duration
   /**
    * The engine that stores the rooms and shares them between processes: `redisRelay`, `natsRelay` or `postgresRelay`.
@@ -133,7 +141,8 @@ export interface RoomsOptions<S = unknown, User = unknown>
    */
   readonly onOpen?: (event: RoomEvent<S>) => unknown
   /**
-   * Called after changes, except for those to weak fields. The calls of a room never overlap, so one may cover several batches.
+   * Called after changes, except for those to weak fields. The calls of a room never overlap, so one may cover several
+   * batches.
    *
    * A call that fails is retried five times within eight seconds. For a copy that survives crashes, use `feeds`.
    */
@@ -155,7 +164,8 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   /**
    * Stores the bytes of a whole room, as an alternative to `storage`. It is retried until it succeeds.
    *
-   * Throw unless `revision` is higher than the stored one. The room then loads what another process has saved, and merges it.
+   * Throw unless `revision` is higher than the stored one. The room then loads what another process has saved, and
+   * merges it.
    *
    * @see docs/deployment.md#with-load-and-save
    */
@@ -165,7 +175,8 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   /** Returns all names that `storage` or `save` has stored, for `server.list`. Names with a `~` are ignored. */
   readonly list?: () => Iterable<string> | Promise<Iterable<string>>
   /**
-   * The version of your application, such as its commit. A later process with another version takes rooms over from earlier ones.
+   * The version of your application, such as its commit. A later process with another version takes rooms over from
+   * earlier ones.
    *
    * Default: processes compare only their schemas, their feeds and the source text of their rules and actions.
    */

@@ -1,7 +1,8 @@
 /**
  * Limits the messages and bytes that a user or a room may send per second.
  *
- * A connection over its limit is read more slowly, so nothing is lost: its changes wait in its outbox and arrive joined.
+ * A connection over its limit is read more slowly, so nothing is lost: its changes wait in its outbox and arrive
+ * joined.
  */
 
 import type { Connection } from '../store/adapter'
@@ -22,7 +23,10 @@ export interface RateLimit {
  * @see docs/deployment.md#limit-clients
  */
 export interface RateLimits {
-  /** For all connections of one `user` to one process. Users with the same `id` are one. Without a `user`, for each connection. */
+  /**
+   * For all connections of one `user` to one process. Users with the same `id` are one. Without a `user`, for each
+   * connection.
+   */
   readonly user?: RateLimit
   /** For all clients of one room together. */
   readonly room?: RateLimit
@@ -52,7 +56,10 @@ export function limiter(limits: RateLimits, clock: Clock): Limiter {
   }
 }
 
-/** The generic cell rate algorithm: each key has the time at which all that it has sent is paid for. That outlasts a reconnect. */
+/**
+ * The generic cell rate algorithm: each key has the time at which all that it has sent is paid for. That outlasts a
+ * reconnect.
+ */
 function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Clock): (key: string | number) => Bucket {
   const paid = new Map<string | number, readonly [messagesMs: number, bytesMs: number]>()
   let sizeMax = 1000
@@ -72,7 +79,10 @@ function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Cl
 /** Passes on the frames of one connection at the rate of its buckets. */
 export class Throttle {
   private readonly frames = new Queue<Uint8Array>()
-  /** How many buckets the first frame has passed. It books the room's only after the user's, so one user cannot run up its debt. */
+  /**
+   * How many buckets the first frame has passed. It books the room's only after the user's, so one user cannot run up
+   * its debt.
+   */
   private passed = 0
   private cancel: (() => void) | undefined = undefined
   private isWanted = true

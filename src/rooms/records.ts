@@ -1,8 +1,8 @@
 /**
  * The records of a storage as bytes.
  *
- * Format: a checksum (4 bytes); then, as in `node/wire/blobs.ts`, the count, and for each record its key, whether it has a value, and the
- * value. What `save` receives starts with `MR` and the version 1 before that.
+ * Format: a checksum (4 bytes); then, as in `node/wire/blobs.ts`, the count, and for each record its key, whether it
+ * has a value, and the value. What `save` receives starts with `MR` and the version 1 before that.
  */
 
 import { concatBytes } from '../codec/byte-values'

@@ -4,6 +4,9 @@
 export interface Registration {
   /** Resolves once it is saved. */
   readonly saved: Promise<void>
-  /** Call it when the room has closed. The entry stays if the room is behind. With `atMs`, the room is opened again at that time. */
+  /**
+   * Call it when the room has closed. The entry stays if the room is behind. With `atMs`, the room is opened again at
+   * that time.
+   */
   readonly end: (isBehind: boolean, atMs?: number) => void
 }

@@ -1,6 +1,6 @@
 /**
- * Stands between the store of a room and its storage. So the server can read the records while the room is open, and feeds can add
- * theirs to each write.
+ * Stands between the store of a room and its storage. So the server can read the records while the room is open, and
+ * feeds can add theirs to each write.
  */
 
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
@@ -66,7 +66,8 @@ export class RoomDisk implements Storage {
   async read(): Promise<Loaded> {
     return this.inTurn(async () => {
       if (this.session.isLive !== true) {
-        // It fails after a failed write, or if another connection has written. The store must then read the storage itself.
+        // It fails after a failed write, or if another connection has written. The store must then read the storage
+        // itself.
         await this.session.write([{ key: trialKey, value: undefined }])
         await this.session.close()
         this.session = await openSession(this.storage)

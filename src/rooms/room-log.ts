@@ -1,8 +1,9 @@
 /**
- * What the stream of a room in an engine holds, and what follows from it. Every process reads the same order, so all agree on the owner.
+ * What the stream of a room in an engine holds, and what follows from it. Every process reads the same order, so all
+ * agree on the owner.
  *
- * A claim wins if the room has no owner, or the one that it names. Only the writes of the current owner count, each once. So a process
- * that was taken for dead cannot write any more, whether it knows that or not.
+ * A claim wins if the room has no owner, or the one that it names. Only the writes of the current owner count, each
+ * once. So a process that was taken for dead cannot write any more, whether it knows that or not.
  */
 
 import {

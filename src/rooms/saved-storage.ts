@@ -103,8 +103,8 @@ export async function saveOnce(save: Saving['save'], room: string, records: Reco
 }
 
 /**
- * Returns true if a write only renews the ballots of a strong register, as each read does. Ballots order competing proposers. A room has
- * one, whose proposals end with it, so they need not survive a crash.
+ * Returns true if a write only renews the ballots of a strong register, as each read does. Ballots order competing
+ * proposers. A room has one, whose proposals end with it, so they need not survive a crash.
  */
 function isOnlyBallot(records: Records, { key, value }: RecordChange): boolean {
   if (!key.startsWith(votePrefix) || value === undefined) return false
@@ -146,7 +146,8 @@ class SavedRecords extends KeptRecords {
     if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
     this.next ??= this.newBatch()
     if (this.rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
-    // Each save has all records, so the schema is never missing. A new room's first changes must not wait for a save of their own.
+    // Each save has all records, so the schema is never missing. A new room's first changes must not wait for a save of
+    // their own.
     return changes.every(({ key }) => key.startsWith('schema/')) ? Promise.resolve() : this.next.saved
   }
 
@@ -164,7 +165,9 @@ class SavedRecords extends KeptRecords {
     await work().finally(() => this.rushing--)
   }
 
-  /** The store has waited for its writes. A save that is still under way must not overtake those of the next opening. */
+  /**
+   * The store has waited for its writes. A save that is still under way must not overtake those of the next opening.
+   */
   override async close(): Promise<void> {
     this.isClosed = true
     this.hurry()

@@ -75,7 +75,8 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
    */
   readonly openRooms: () => readonly string[]
   /**
-   * Saves all rooms, waits for hooks and feeds, and closes the connections and the engine. Call it before the process ends.
+   * Saves all rooms, waits for hooks and feeds, and closes the connections and the engine. Call it before the process
+   * ends.
    *
    * @example
    * ```ts
@@ -90,7 +91,8 @@ export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'>
 }
 
 /**
- * The server that `rooms` returns, with the methods for operators. They cover strong fields and versions, in any process.
+ * The server that `rooms` returns, with the methods for operators. They cover strong fields and versions, in any
+ * process.
  *
  * @see docs/deployment.md
  */
@@ -125,7 +127,8 @@ export interface ManagedRoomServer<S> extends RoomServer<S> {
    */
   readonly list: () => Promise<readonly string[]>
   /**
-   * Deletes a room and its versions. Its clients are refused for good, also if the name is used again. If it rejects, call it again.
+   * Deletes a room and its versions. Its clients are refused for good, also if the name is used again. If it rejects,
+   * call it again.
    *
    * @example
    * ```ts
@@ -171,7 +174,8 @@ export interface ManagedRoomServer<S> extends RoomServer<S> {
    */
   readonly backup: (room: string) => Promise<Uint8Array>
   /**
-   * Replaces a room with a backup. Under the same name, its clients then return their newer changes. Damaged bytes change nothing.
+   * Replaces a room with a backup. Under the same name, its clients then return their newer changes. Damaged bytes
+   * change nothing.
    *
    * @example
    * ```ts

@@ -1,5 +1,6 @@
 /**
- * The places where a server keeps its rooms: in memory, in a storage, or through `load` and `save`. `cluster/` has the fourth, an engine.
+ * The places where a server keeps its rooms: in memory, in a storage, or through `load` and `save`. `cluster/` has the
+ * fourth, an engine.
  */
 
 import { DecodeError } from '../codec/decode-error'
@@ -130,7 +131,10 @@ function memoryBackend(): OwnBackend {
 /** The hooks that read rooms. `remove` says that there may be tombstones. */
 export type Loading = Required<Pick<RoomServerOptions, 'load'>> & Pick<RoomServerOptions, 'remove'>
 
-/** `remove` leaves nothing under a room's name, so the tombstone has a name of its own. It also wins over a late save of the old room. */
+/**
+ * `remove` leaves nothing under a room's name, so the tombstone has a name of its own. It also wins over a late save of
+ * the old room.
+ */
 export async function loadRoom({ load, remove }: Loading, room: string): Promise<Loaded> {
   const [bytes, mark] = await Promise.all([load(room), remove && isRoomName(room) ? load(tombstoneOf(room)) : null])
   const [loaded, identity] = [decodeLoaded(bytes), identityIn(decodeLoaded(mark).records)]

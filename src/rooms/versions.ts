@@ -36,7 +36,8 @@ export interface RoomVersion {
 }
 
 /**
- * The named snapshots of a room's eventual and causal fields. For an unknown id, methods reject with an `InvariantError`.
+ * The named snapshots of a room's eventual and causal fields. For an unknown id, methods reject with an
+ * `InvariantError`.
  *
  * @example
  * ```ts
@@ -60,12 +61,15 @@ export interface RoomVersions<S> {
   readonly list: () => Promise<readonly RoomVersion[]>
   /** Resolves to the field values of a version: `(await versions.at(id)).note`. */
   readonly at: (id: string) => Promise<StoreValue<S>>
-  /** Resolves to the differences between two versions. Texts are compared by words. Default for `to`: the current room. */
+  /**
+   * Resolves to the differences between two versions. Texts are compared by words. Default for `to`: the current room.
+   */
   readonly compare: (from: string, to?: string) => Promise<readonly VersionDifference[]>
   /**
    * Resets all fields, or the named ones, to their values in a version: `await versions.restore(id, ['note'])`.
    *
-   * It is an ordinary change, so concurrent edits survive. Nothing changes if a field cannot be reset, such as a `gCounter`.
+   * It is an ordinary change, so concurrent edits survive. Nothing changes if a field cannot be reset, such as a
+   * `gCounter`.
    */
   readonly restore: (id: string, fields?: readonly LocalNames<S>[]) => Promise<void>
   /** Deletes a version. */

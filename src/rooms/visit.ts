@@ -1,8 +1,8 @@
 /**
  * One connection to a server of rooms, from its hello to its end.
  *
- * The hello is read here, so that only an authorized client opens a room. It is kept meanwhile, and then passed to the room's store,
- * which sees an ordinary connection. A client sends nothing else until it is answered.
+ * The hello is read here, so that only an authorized client opens a room. It is kept meanwhile, and then passed to the
+ * room's store, which sees an ordinary connection. A client sends nothing else until it is answered.
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
@@ -124,7 +124,10 @@ class RoomVisit implements Visit {
     if (room === this.room && isUser) this.end('permissions have changed')
   }
 
-  /** A room that drains accepts nothing more, so that its last save has everything. The client sends the rest to the next owner. */
+  /**
+   * A room that drains accepts nothing more, so that its last save has everything. The client sends the rest to the
+   * next owner.
+   */
   private deliver(frame: Uint8Array): void {
     if (this.held?.room.draining !== undefined && !this.ticket?.isServer) return
     this.handlers?.frame(frame)

@@ -8,13 +8,13 @@ export type Unreachable =
 /** The description of a guarantee, as text to display. */
 export interface GuaranteeFacts {
   /**
-   * The style of reads. `value`: synchronous. `proven`: synchronous, with an age. `token`: a promise that waits for a session token.
-   * `asked`: a promise that contacts the members.
+   * The style of reads. `value`: synchronous. `proven`: synchronous, with an age. `token`: a promise that waits for a
+   * session token. `asked`: a promise that contacts the members.
    */
   readonly read: 'value' | 'proven' | 'token' | 'asked'
   /**
-   * The style of writes. `applied`: synchronous, without confirmation. `receipt`: synchronous, with a receipt. `asked`: a promise of
-   * an outcome.
+   * The style of writes. `applied`: synchronous, without confirmation. `receipt`: synchronous, with a receipt. `asked`:
+   * a promise of an outcome.
    */
   readonly write: 'applied' | 'receipt' | 'asked'
   /** The supported data types. */

@@ -31,8 +31,8 @@ export interface Migrating {
 /**
  * The class in which a field syncs: `eventual` or `causal`.
  *
- * Session fields are causal, and bounded fields use their `over` option. Weak, quorum and strong fields have no class. A migrated
- * field keeps its first class.
+ * Session fields are causal, and bounded fields use their `over` option. Weak, quorum and strong fields have no class.
+ * A migrated field keeps its first class.
  */
 export type ClassOf<D> = D extends { readonly over: infer G extends 'eventual' | 'causal' }
   ? G

@@ -1,8 +1,8 @@
 /**
  * The interfaces that transports and storages implement.
  *
- * A transport carries frames and reports when connections open and close. A storage keeps records and reports when they are durable.
- * Neither interprets the bytes.
+ * A transport carries frames and reports when connections open and close. A storage keeps records and reports when they
+ * are durable. Neither interprets the bytes.
  */
 
 /** A transport's connection to one peer. Frames arrive in order. Frames in flight may be lost when it closes. */
@@ -21,9 +21,14 @@ export interface Connection {
   readonly bufferedBytes: () => number
   /** Pauses or resumes reading from the network. Omit it if the platform cannot pause, as in browsers. */
   readonly setReading?: (isReading: boolean) => void
-  /** Gathers frames into one write until the returned function is called. The store uses it during the handshake. Calls may overlap. */
+  /**
+   * Gathers frames into one write until the returned function is called. The store uses it during the handshake. Calls
+   * may overlap.
+   */
   readonly cork?: () => () => void
-  /** Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice. */
+  /**
+   * Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice.
+   */
   readonly close: (reason: string, code?: CloseCode) => void
 }
 
@@ -39,7 +44,10 @@ export type CloseCode = 'refused' | 'final' | 'ended'
 /** The callbacks through which a transport reports the events of one connection to the store. */
 export interface ConnectionHandlers {
   readonly frame: (frame: Uint8Array) => void
-  /** Call it once, as the last event. Without a code, as from earlier releases, the store infers the code from the reason. */
+  /**
+   * Call it once, as the last event. Without a code, as from earlier releases, the store infers the code from the
+   * reason.
+   */
   readonly closed: (reason: string, code?: CloseCode) => void
   /** Returns true once the peer is authorized. Until then, a transport should buffer little for it. */
   readonly isAccepted?: () => boolean
@@ -58,7 +66,9 @@ export type NetworkEvent = 'offline' | 'online' | 'visible'
 
 /** The interface that a store passes to a transport when it starts it. */
 export interface TransportHost {
-  /** The maximum frame size in bytes. On a larger frame, close the connection, if possible before buffering the frame. */
+  /**
+   * The maximum frame size in bytes. On a larger frame, close the connection, if possible before buffering the frame.
+   */
   readonly frameBytesMax: number
   /** Reports a new connection, and returns the handlers for its events. */
   readonly connected: (connection: Connection) => ConnectionHandlers
@@ -68,7 +78,10 @@ export interface TransportHost {
   readonly onError?: (error: unknown) => void
   /** Returns a random integer from 0 to 2^32 - 1, for jitter. */
   readonly random: () => number
-  /** Subscribes to the browser's network events, and returns an unsubscribe function. Undefined if there are no such events. */
+  /**
+   * Subscribes to the browser's network events, and returns an unsubscribe function. Undefined if there are no such
+   * events.
+   */
   readonly subscribeNetwork?: (listener: (event: NetworkEvent) => void) => () => void
 }
 
@@ -90,7 +103,8 @@ export interface Transport {
   /**
    * Returns true from a `client` transport's failed attempt to connect until its next attempt starts.
    *
-   * Strong and quorum operations without a deadline then fail at once. While it returns false, they wait for the connection.
+   * Strong and quorum operations without a deadline then fail at once. While it returns false, they wait for the
+   * connection.
    */
   readonly hasFailed?: () => boolean
   /**
@@ -116,18 +130,20 @@ export interface StorageSession {
   /**
    * A random id that survives reopening, but that no copy of the records has.
    *
-   * With it, a store that closed cleanly and reopens within an hour continues as the same writer. Omit it if the storage can be
-   * copied or restored from a backup, like a folder. Otherwise two stores would share one writer id.
+   * With it, a store that closed cleanly and reopens within an hour continues as the same writer. Omit it if the
+   * storage can be copied or restored from a backup, like a folder. Otherwise two stores would share one writer id.
    */
   readonly uncopiedId?: string
   /**
    * Writes a batch atomically, after all earlier writes. Resolves when the batch would survive a crash.
    *
-   * After a failed write, all later writes of this session must fail too, because they may depend on it. Reopen the storage to
-   * continue.
+   * After a failed write, all later writes of this session must fail too, because they may depend on it. Reopen the
+   * storage to continue.
    */
   readonly write: (changes: readonly RecordChange[]) => Promise<void>
-  /** Signals that a strong or quorum operation is waiting for the current write. Only for storages that delay writes. */
+  /**
+   * Signals that a strong or quorum operation is waiting for the current write. Only for storages that delay writes.
+   */
   readonly hurry?: () => void
   /** Waits for pending writes and releases the lock. */
   readonly close: () => Promise<void>
@@ -149,10 +165,11 @@ export interface Storage {
   /**
    * Acquires the lock and reads all records.
    *
-   * If the lock is held and `whenFree` is passed, a storage that can wait resolves to a {@link WaitingForLock}. It calls `whenFree`
-   * with the session once it has the lock, unless `cancel` was called.
+   * If the lock is held and `whenFree` is passed, a storage that can wait resolves to a {@link WaitingForLock}. It
+   * calls `whenFree` with the session once it has the lock, unless `cancel` was called.
    *
-   * @throws StorageError `locked` if the lock is held and this call does not wait; `failed` if the storage cannot be opened.
+   * @throws StorageError `locked` if the lock is held and this call does not wait; `failed` if the storage cannot be
+   * opened.
    */
   readonly open: (whenFree?: (session: StorageSession) => void) => Promise<StorageSession | WaitingForLock>
   /** Waits until no store holds the storage, and deletes it. Without this, `signOut` deletes only its records. */

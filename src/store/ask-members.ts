@@ -1,5 +1,6 @@
 /**
- * What is asked of a store and answered later, since others must agree: each question has a slot, into which the node puts the answer.
+ * What is asked of a store and answered later, since others must agree: each question has a slot, into which the node
+ * puts the answer.
  *
  * Left out: which requests are answered at once (`context.ts`).
  */
@@ -104,7 +105,8 @@ function questions(store: StoreContext): Questions {
     slots.set(operation, [...(slots.get(operation) ?? []), slot])
     shell.ask(operation, timed, options.operation !== undefined)
     const over = (reason: string) => {
-      // What is still tried would keep others of its datum waiting, and could be done twice when it is resumed elsewhere.
+      // What is still tried would keep others of its datum waiting, and could be done twice when it is resumed
+      // elsewhere.
       const isEnded = request.kind !== 'members' && slots.get(operation)?.length === 1
       const ended = isEnded ? end(operation) : undefined
       return slot.outcome ?? (isRead || ended?.kind === 'failed' ? failed(reason) : unknown(operation, reason))

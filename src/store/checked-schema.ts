@@ -1,7 +1,8 @@
 /**
  * The schema parameter of `open`, typed so that a mistake produces a one-line compiler error.
  *
- * The expected type of a wrong field is a string literal that explains the fix. `make-plan.ts` has the same checks at runtime.
+ * The expected type of a wrong field is a string literal that explains the fix. `make-plan.ts` has the same checks at
+ * runtime.
  */
 
 import type { Guaranteed } from '../schema/catalog'
@@ -16,10 +17,16 @@ import type { Text } from '../types/sequences/text/text'
 import type { StoreVerbs } from './store'
 
 // `permit` stays allowed, because some programs had a field of this name before the method existed.
-/** The names that a field cannot have: the store's own properties, and `then`, which would make the store look like a promise. */
+/**
+ * The names that a field cannot have: the store's own properties, and `then`, which would make the store look like a
+ * promise.
+ */
 type Verb = Exclude<keyof StoreVerbs<Schema>, 'permit'> | 'then'
 
-/** A valid schema, unchanged. For an invalid one, the compiler error explains the fix. Generic code is checked by its constraint. */
+/**
+ * A valid schema, unchanged. For an invalid one, the compiler error explains the fix. Generic code is checked by its
+ * constraint.
+ */
 export type CheckedSchema<S> = (S & Accepted[Verdict<S>]) | Corrections<S>[Verdict<S>]
 
 type Verdict<S> = S extends Schema & { readonly [Name in Verb]?: never } ? 'right' : 'wrong'

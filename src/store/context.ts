@@ -1,5 +1,6 @@
 /**
- * What handles, receipts and members use of an open store, whichever instance of its node runs. `open-store.ts` implements it.
+ * What handles, receipts and members use of an open store, whichever instance of its node runs. `open-store.ts`
+ * implements it.
  *
  * The functions here check the application's callbacks.
  */
@@ -40,7 +41,10 @@ export interface StoreContext extends StoreHost {
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
   readonly assertOpen: () => void
   readonly isClosed: boolean
-  /** Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. An undo names the dots that it reverts. */
+  /**
+   * Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. An undo names the
+   * dots that it reverts.
+   */
   readonly change: (of: DataClass, recipe: (edit: never) => unknown, undoes?: CausalContext) => OperationId | undefined
   /** Makes a request that a part answers in the same step. Throws if it fails. */
   readonly take: <Request extends NodeRequest = ReplicatedRequest>(request: NoInfer<Request>) => void
@@ -79,7 +83,10 @@ export function guard(recipe: (edit: never, value: never) => unknown) {
   }
 }
 
-/** An unhandled rejection would end the process. Returns its argument, and if it is a promise, its error is told to nobody: whoever called is told that a promise is none of use. */
+/**
+ * An unhandled rejection would end the process. Returns its argument, and if it is a promise, its error is told to
+ * nobody: whoever called is told that a promise is none of use.
+ */
 export function unheard<T>(given: T): T {
   if (given instanceof Promise) given.catch(() => {})
   return given

@@ -1,13 +1,15 @@
 /**
  * What an engine must offer: a system that exists, such as etcd or Redis, in place of a store's own peers.
  *
- * An engine has one or more of three capabilities, each an interface of its own, so that asking one for more than it can give does
- * not compile. Engines know keys and bytes only. Left out: what a store keeps in them (`guarantees/strong/engine.ts`, `guarantees/eventual/engine.ts`,
- * `guarantees/weak/engine.ts`), and the proof that an engine keeps its word (`engineLaws` in `meldkit/laws`).
+ * An engine has one or more of three capabilities, each an interface of its own, so that asking one for more than it
+ * can give does not compile. Engines know keys and bytes only. Left out: what a store keeps in them
+ * (`guarantees/strong/engine.ts`, `guarantees/eventual/engine.ts`, `guarantees/weak/engine.ts`), and the proof that an
+ * engine keeps its word (`engineLaws` in `meldkit/laws`).
  *
- * What holds for all of them: an engine is made without waiting, and connects when it is first asked or before, again and again. It
- * never throws or rejects because of the network. It serves one store, which closes it; a client that was given to it ready made is
- * left open. After `close`, which may be called twice, everything is `failed` and no listener is called.
+ * What holds for all of them: an engine is made without waiting, and connects when it is first asked or before, again
+ * and again. It never throws or rejects because of the network. It serves one store, which closes it; a client that was
+ * given to it ready made is left open. After `close`, which may be called twice, everything is `failed` and no listener
+ * is called.
  */
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'
@@ -18,8 +20,8 @@ export interface EngineDeadline {
 }
 
 /**
- * The outcome of a call that may have taken effect, or still may. Engines have no operation ids, so the caller reads again to find
- * out.
+ * The outcome of a call that may have taken effect, or still may. Engines have no operation ids, so the caller reads
+ * again to find out.
  */
 export interface EngineUnknown {
   readonly kind: 'unknown'
@@ -53,8 +55,8 @@ export interface EngineEntry {
   /**
    * An opaque id of this state of the key.
    *
-   * Each write creates a revision that the key never had before, even for the same value or after a delete. An absent key also has a
-   * revision, which may be the same each time.
+   * Each write creates a revision that the key never had before, even for the same value or after a delete. An absent
+   * key also has a revision, which may be the same each time.
    */
   readonly revision: string
 }
@@ -107,8 +109,8 @@ export interface StrongEngine {
   /**
    * Locks the keys, reads them, and writes the result of `make`. Only for engines with locks.
    *
-   * Callers queue, so contention causes no retries. `make` may run again if nothing was written. If it returns undefined, nothing is
-   * written.
+   * Callers queue, so contention causes no retries. `make` may run again if nothing was written. If it returns
+   * undefined, nothing is written.
    */
   readonly update?: (
     keys: readonly string[],
@@ -118,8 +120,8 @@ export interface StrongEngine {
   /**
    * Calls `changed` with each later state of the keys, in order. Resolves to an unsubscribe function once it listens.
    *
-   * It may skip only a state that a later one of the same key has replaced. It resumes after a lost connection. If it cannot listen
-   * yet, it still resolves and listens as soon as it can.
+   * It may skip only a state that a later one of the same key has replaced. It resumes after a lost connection. If it
+   * cannot listen yet, it still resolves and listens as soon as it can.
    */
   readonly watch: (keys: readonly string[], changed: (entry: EngineEntry) => void) => Promise<() => void>
   /** Access to read replicas that may lag, if the engine has any. */
@@ -171,12 +173,13 @@ export interface RelayEngine {
   /**
    * Delivers each message after a position, in order and without gaps, including this engine's own.
    *
-   * An undefined position starts at the beginning. It resumes after a lost connection. Resolves immediately to an unsubscribe
-   * function.
+   * An undefined position starts at the beginning. It resumes after a lost connection. Resolves immediately to an
+   * unsubscribe function.
    */
   readonly follow: (stream: string, after: EnginePosition | undefined, listener: RelayListener) => Promise<() => void>
   /**
-   * Saves a snapshot of all messages up to a position. If an equal or later snapshot exists, it does nothing and resolves to `ok`.
+   * Saves a snapshot of all messages up to a position. If an equal or later snapshot exists, it does nothing and
+   * resolves to `ok`.
    *
    * The engine may then drop messages up to the previous snapshot, so a follower that keeps up sees no gap.
    */
@@ -195,7 +198,10 @@ export interface RelayEngine {
   readonly close: () => Promise<void>
 }
 
-/** The calls with which a room server checks a relay engine, lists its rooms and reads them. None of them creates a stream. */
+/**
+ * The calls with which a room server checks a relay engine, lists its rooms and reads them. None of them creates a
+ * stream.
+ */
 export interface RelayInspector {
   /**
    * Resolves to a warning for each setting that can lose acknowledged messages.
@@ -213,7 +219,10 @@ export interface RelayInspector {
 export interface RelayListener {
   /** Called for each message. The next call waits until this one returns or its promise resolves (backpressure). */
   readonly message: (message: Uint8Array, position: EnginePosition) => void | Promise<void>
-  /** Called last if the next messages were dropped after a snapshot, or lost. Load the snapshot, if any, and call `follow` again. */
+  /**
+   * Called last if the next messages were dropped after a snapshot, or lost. Load the snapshot, if any, and call
+   * `follow` again.
+   */
   readonly gap: () => void
   /** Called with the state of the connection to the engine, and the reason if it is down. */
   readonly connected: (isConnected: boolean, reason?: string) => void

@@ -1,5 +1,6 @@
 /**
- * The code that a store loads only when an option or an event needs it. That of guarantees is listed in `guarantees/runtimes.ts`.
+ * The code that a store loads only when an option or an event needs it. That of guarantees is listed in
+ * `guarantees/runtimes.ts`.
  */
 import { lazy } from './lazy'
 import { rowsCode } from './rows-code'

@@ -1,6 +1,6 @@
 /**
- * Maps and sets that mostly have one entry or none, and take a table only for more. A server has a store for each document, and a store has
- * many of them.
+ * Maps and sets that mostly have one entry or none, and take a table only for more. A server has a store for each
+ * document, and a store has many of them.
  */
 
 const none = /* @__PURE__ */ Symbol('none')

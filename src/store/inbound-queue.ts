@@ -6,7 +6,10 @@
 import { afterTurn, type Clock } from './platform'
 import { Queue } from './queue'
 
-/** How long events are taken in before the event loop has a turn; the last of them may take as long again, which makes half a frame. */
+/**
+ * How long events are taken in before the event loop has a turn; the last of them may take as long again, which makes
+ * half a frame.
+ */
 const sliceMs = 4
 
 /** Processes events in the order in which they arrived. */

@@ -1,8 +1,8 @@
 /**
  * Modules that are loaded on first use, once for all stores.
  *
- * Synchronous code calls `get`, which throws `NotLoadedError` until the module is there. Its caller loads the module and tries again.
- * That is safe for the steps of a node, since they are pure.
+ * Synchronous code calls `get`, which throws `NotLoadedError` until the module is there. Its caller loads the module
+ * and tries again. That is safe for the steps of a node, since they are pure.
  */
 import type { Clock } from './platform'
 
@@ -61,7 +61,10 @@ export function present<Module>(module: Module): Lazy<Module> {
   return { get: () => module, isLoaded: () => true, async load() {} }
 }
 
-/** Calls `run` at once, and again after each module that it lacks is loaded. It must change nothing before its last `get`. */
+/**
+ * Calls `run` at once, and again after each module that it lacks is loaded. It must change nothing before its last
+ * `get`.
+ */
 export async function withCode<Result>(run: () => Result | Promise<Result>): Promise<Result> {
   for (;;) {
     try {

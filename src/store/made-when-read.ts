@@ -1,5 +1,6 @@
 /**
- * Objects whose properties are made when they are first read. A server has a store for each document, and uses little of each.
+ * Objects whose properties are made when they are first read. A server has a store for each document, and uses little
+ * of each.
  *
  * Objects of one kind share their getters, and with them the hidden class. Left out: what the properties are.
  */
@@ -24,7 +25,8 @@ export function madeWhenRead<Of, T extends { readonly value: unknown }>(
   value: (of: Of) => T['value'],
   makers: Makers<Of, T>,
 ): (of: Of) => T {
-  // A proxy of the object has it, too. With one symbol for all kinds, V8 would give each object but those of the first a class of its own.
+  // A proxy of the object has it, too. With one symbol for all kinds, V8 would give each object but those of the first
+  // a class of its own.
   const record = Symbol('parts')
   const entries = Object.entries<(of: Of) => unknown>(makers)
   const propertyOf = (get: (this: Holder<Of>) => unknown): PropertyDescriptor => {

@@ -50,7 +50,9 @@ export function planOf(schema: Schema): Plan {
   return plan
 }
 
-/** The latest plans by the type of their first field, for as long as that lives. Empty schemas are under the map itself. */
+/**
+ * The latest plans by the type of their first field, for as long as that lives. Empty schemas are under the map itself.
+ */
 const plans = /* @__PURE__ */ new WeakMap<object, readonly { readonly content: unknown[]; readonly plan: Plan }[]>()
 const plansMax = 8
 

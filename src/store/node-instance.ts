@@ -76,7 +76,9 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
   }
 }
 
-/** Asks the application. If that fails, a server is not greeted: it might admit a guest, and reject all pending changes. */
+/**
+ * Asks the application. If that fails, a server is not greeted: it might admit a guest, and reject all pending changes.
+ */
 async function credentialsFor(
   { label, isIncoming }: Connection,
   credentials: CredentialsSource,

@@ -1,8 +1,8 @@
 /**
  * Wraps handles, store methods and engines so that they report to an observer.
  *
- * Without an observer nothing is wrapped. Measured with a peer in the same process, a change then costs the same as without this
- * feature, within the noise.
+ * Without an observer nothing is wrapped. Measured with a peer in the same process, a change then costs the same as
+ * without this feature, within the noise.
  */
 
 import type { QuorumMessage } from '../guarantees/quorum/codec'

@@ -1,8 +1,8 @@
 /**
  * Hooks for metrics and traces of reads, changes, operations, engines and peers.
  *
- * Handles and engines are wrapped only if a store is opened with an observer. `meldkit/telemetry` connects these hooks to
- * OpenTelemetry.
+ * Handles and engines are wrapped only if a store is opened with an observer. `meldkit/telemetry` connects these hooks
+ * to OpenTelemetry.
  */
 import type { Guarantee } from '../schema/catalog'
 import type { StoreStatus } from './status/status'

@@ -1,5 +1,6 @@
 /**
- * The inside of an open store: it holds the parts, applies local changes, and updates the parts after each batch of events.
+ * The inside of an open store: it holds the parts, applies local changes, and updates the parts after each batch of
+ * events.
  *
  * `supervisor.ts` runs its node, and `verbs.ts` makes the object that an application holds.
  */

@@ -23,11 +23,14 @@ import { everyType } from './versions'
 /**
  * Opens a store with one handle for each field of the schema. The store saves the data and syncs it with its peers.
  *
- * @param schema The fields by name, such as `{ notes: causal(text()) }`. Names of store methods, such as `close`, are reserved.
- * @throws InvariantError `argument` if the schema or an option is invalid. This includes a duplicate member, more than 64 members,
- * quorums that do not overlap, and strong fields whose members are unreachable without `peers`.
- * @throws InvariantError `replica-id` if a name is invalid, or a member's storage has no saved name and needs `replica`.
- * @throws InvariantError `schema` if a migration is impossible, or stored data has other types. Nothing is written then.
+ * @param schema The fields by name, such as `{ notes: causal(text()) }`. Names of store methods, such as `close`, are
+ * reserved.
+ * @throws InvariantError `argument` if the schema or an option is invalid. This includes a duplicate member, more than
+ * 64 members, quorums that do not overlap, and strong fields whose members are unreachable without `peers`.
+ * @throws InvariantError `replica-id` if a name is invalid, or a member's storage has no saved name and needs
+ * `replica`.
+ * @throws InvariantError `schema` if a migration is impossible, or stored data has other types. Nothing is written
+ * then.
  * @throws StorageError `locked` if the storage is in use and cannot wait; `failed` if it cannot be opened.
  * @throws Error if on-demand code cannot be loaded, or a transport fails to start.
  *

@@ -44,7 +44,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    */
   readonly peers?: readonly Transport[]
   /**
-   * The storage that saves changes, such as `indexedDbStorage(name)`. Default: none, so local data ends with the process.
+   * The storage that saves changes, such as `indexedDbStorage(name)`. Default: none, so local data ends with the
+   * process.
    *
    * @see docs/storage.md
    */
@@ -58,7 +59,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
   /** Timing and size settings for the stream of `engine.relay`. */
   readonly stream?: RelayOptions
   /**
-   * The names of the replicas that vote on strong and quorum data. Receipt levels such as `'majority'` count their disks.
+   * The names of the replicas that vote on strong and quorum data. Receipt levels such as `'majority'` count their
+   * disks.
    *
    * It applies only to new data. Change the members later with `store.members`.
    *
@@ -88,7 +90,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    */
   readonly canApply?: (change: IncomingChange<Values>) => boolean
   /**
-   * Content rules from `rulesOf`. A store with `authorize` enforces them on its clients. Other stores check their own changes.
+   * Content rules from `rulesOf`. A store with `authorize` enforces them on its clients. Other stores check their own
+   * changes.
    *
    * @see docs/security.md#content-rules
    */
@@ -140,7 +143,8 @@ export interface StoreOptions<Values = IncomingChange['value']> {
 }
 
 /**
- * Returns the credentials for a connection. If `refusal` is set, the server refused the last attempt, so fetch a new token.
+ * Returns the credentials for a connection. If `refusal` is set, the server refused the last attempt, so fetch a new
+ * token.
  *
  * If it fails, the client retries. `onError` receives the error; without `onError`, it is logged as a warning.
  */

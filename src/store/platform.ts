@@ -11,9 +11,15 @@ export interface Clock {
   readonly wallMs: () => number
   /** Returns whole milliseconds since an arbitrary start. The value never decreases. */
   readonly monotonicMs: () => number
-  /** Calls `run` after `ms` milliseconds, and returns a cancel function. If `holds` is true, the timer keeps the process alive. */
+  /**
+   * Calls `run` after `ms` milliseconds, and returns a cancel function. If `holds` is true, the timer keeps the process
+   * alive.
+   */
   readonly after: (ms: number, run: () => void, holds: boolean) => () => void
-  /** Calls `run` after the current work. A store yields with it between batches. Default: after a turn of the event loop. */
+  /**
+   * Calls `run` after the current work. A store yields with it between batches. Default: after a turn of the event
+   * loop.
+   */
   readonly afterTurn?: (run: () => void) => void
 }
 

@@ -39,8 +39,8 @@ export interface Receipt {
   /**
    * Waits until the change is saved at a level such as `'majority'`, or `'accepted'` by the server.
    *
-   * Resolves to `failed` if a server rejects the change. Resolves to `unknown` at the deadline, but the change stays and may still
-   * reach the level.
+   * Resolves to `failed` if a server rejects the change. Resolves to `unknown` at the deadline, but the change stays
+   * and may still reach the level.
    *
    * @example
    * ```ts
@@ -60,7 +60,10 @@ export interface Receipt {
 export interface AskOptions {
   /** The maximum wait, in milliseconds or as a string such as `'5s'`. Default: until the operation stops retrying. */
   readonly deadline?: Duration
-  /** An `AbortSignal` that ends the wait. The outcome is then `unknown`, or `failed` if the operation cannot have had an effect. */
+  /**
+   * An `AbortSignal` that ends the wait. The outcome is then `unknown`, or `failed` if the operation cannot have had an
+   * effect.
+   */
   readonly signal?: AbortSignalLike
   /** The operation id from an `unknown` outcome. Pass it to retry that operation, which takes effect at most once. */
   readonly operation?: OperationId

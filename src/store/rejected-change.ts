@@ -40,5 +40,7 @@ function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Cha
 
 export const rejected = { settling, withChange } as const
 
-/** An authority settles too. Its code is loaded from here, so that it shares this module's code instead of copying it. */
+/**
+ * An authority settles too. Its code is loaded from here, so that it shares this module's code instead of copying it.
+ */
 export const loadDeciding = (): Promise<typeof import('../node/outbox/deciding')> => import('../node/outbox/deciding')

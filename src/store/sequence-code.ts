@@ -1,5 +1,6 @@
 /**
- * The code of `text`, and the modules of the other sequences. They are loaded from here, so they share its code instead of copying it.
+ * The code of `text`, and the modules of the other sequences. They are loaded from here, so they share its code instead
+ * of copying it.
  */
 
 import type { TypeModules } from '../types/versions/catalog'

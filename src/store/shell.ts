@@ -1,9 +1,9 @@
 /**
  * Runs a node: gives it events with the time and a random number, and carries out what it asks for, in order.
  *
- * A step never begins inside another. What a local change causes outside is done after the change, in a microtask, together
- * with that of other changes; what came from outside is taken in one event at a time (`inbound-queue.ts`). Left out: what handles and
- * receipts make of it, and connections, which are given.
+ * A step never begins inside another. What a local change causes outside is done after the change, in a microtask,
+ * together with that of other changes; what came from outside is taken in one event at a time (`inbound-queue.ts`).
+ * Left out: what handles and receipts make of it, and connections, which are given.
  */
 
 import { InvariantError } from '../core/base/error'
@@ -52,7 +52,11 @@ export type OutsideEvent =
 type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
 
 /** An event without its moment. */
-type Happening = NodeEvent extends infer Event ? (Event extends NodeEvent ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+type Happening = NodeEvent extends infer Event
+  ? Event extends NodeEvent
+    ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
+    : never
+  : never
 
 /** The name of requests that are answered at once: nobody else hears of it. */
 const atOnce = /* @__PURE__ */ operationId('local', 1)

@@ -24,7 +24,8 @@ import type { StoreStatus } from './status/status'
 import type { Subscribe } from './watchers'
 
 /**
- * An open store, with one handle per field and the methods of `StoreVerbs`. `open` rejects a field named like one of these methods.
+ * An open store, with one handle per field and the methods of `StoreVerbs`. `open` rejects a field named like one of
+ * these methods.
  *
  * @see docs/store.md
  */
@@ -183,7 +184,8 @@ export interface StoreVerbs<S> {
   /**
    * Waits until the store has all data that its first peer had on connecting.
    *
-   * It also waits up to 2 s for that peer to acknowledge earlier local changes. To be sure that a change arrived, use its receipt.
+   * It also waits up to 2 s for that peer to acknowledge earlier local changes. To be sure that a change arrived, use
+   * its receipt.
    *
    * Resolves immediately without peers. Resolves to `failed` with the reason at the deadline. Without a deadline or
    * signal, it fails as soon as all connections are refused.
@@ -283,12 +285,13 @@ export interface StoreVerbs<S> {
    */
   readonly backup: (into: Storage) => Promise<void>
   /**
-   * Changes the permissions of a connected peer immediately. `false` disconnects it. When it reconnects, `authorize` runs again.
+   * Changes the permissions of a connected peer immediately. `false` disconnects it. When it reconnects, `authorize`
+   * runs again.
    *
    * A schema field named `permit` hides this method.
    *
-   * @throws InvariantError `argument` if the peer is not connected, the permissions do not fit the schema, or the store has no
-   * `authorize`.
+   * @throws InvariantError `argument` if the peer is not connected, the permissions do not fit the schema, or the store
+   * has no `authorize`.
    *
    * @example
    * ```ts
@@ -321,8 +324,8 @@ export interface StoreVerbs<S> {
 }
 
 /**
- * The handle type of a field, by its guarantee. A custom guarantee sets it with an optional `handle` property in its declaration
- * type.
+ * The handle type of a field, by its guarantee. A custom guarantee sets it with an optional `handle` property in its
+ * declaration type.
  */
 export type HandleOf<D> =
   D extends Weak<infer T>
@@ -361,7 +364,8 @@ export interface ExportOptions {
   /**
    * Includes field and type names where needed, so that any schema version can import the export.
    *
-   * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see docs/upgrading.md#other-differences.
+   * Default: true. With false, pending changes are merged into the data. Meldkit 0.1 may need false: see
+   * docs/upgrading.md#other-differences.
    */
   readonly fieldNames?: boolean
   /**

@@ -1,9 +1,9 @@
 /**
- * The instances of a store's node: the first when it is opened, others when a storage becomes free that somebody else held, or works
- * again after it failed.
+ * The instances of a store's node: the first when it is opened, others when a storage becomes free that somebody else
+ * held, or works again after it failed.
  *
- * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would be one too
- * many. What an instance has is joined into the next, beside what the storage holds.
+ * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would
+ * be one too many. What an instance has is joined into the next, beside what the storage holds.
  */
 
 import { invariant } from '../core/base/error'
@@ -240,7 +240,9 @@ export class Supervisor implements OwnRoom, PageHost {
     await this.#connect(this.instance, retryMsMin)
   }
 
-  /** Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone. */
+  /**
+   * Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone.
+   */
   async #connect(next: NodeInstance, againMs: number): Promise<void> {
     if (this.#isResting() || next !== this.instance) return
     try {
@@ -296,7 +298,10 @@ export class Supervisor implements OwnRoom, PageHost {
     }
   }
 
-  /** What could not be saved may be by now. Nobody waits any more for a storage that another holds, or that answers too late. */
+  /**
+   * What could not be saved may be by now. Nobody waits any more for a storage that another holds, or that answers too
+   * late.
+   */
   async #lastTry(): Promise<void> {
     await this.instance.disk.close()
     const session = await this.host.options.storage?.open()
@@ -313,7 +318,9 @@ export class Supervisor implements OwnRoom, PageHost {
 
 const nothing = (): void => {}
 
-/** Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids. */
+/**
+ * Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids.
+ */
 const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
   [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
 

@@ -1,5 +1,6 @@
 /**
- * The named timers of a node, and repeating timers that all stores with one clock share: a thousand idle connections cost one.
+ * The named timers of a node, and repeating timers that all stores with one clock share: a thousand idle connections
+ * cost one.
  */
 
 import { memoByIdentity } from '../core/base/memo'
@@ -19,8 +20,8 @@ interface Running {
 /**
  * Named timers over a clock.
  *
- * A timer that is only put off keeps the platform's timer, which asks again when it fires: a timer that every change puts off
- * costs a comparison.
+ * A timer that is only put off keeps the platform's timer, which asks again when it fires: a timer that every change
+ * puts off costs a comparison.
  */
 export class Timers {
   readonly #running = new FewMap<string, Running>()

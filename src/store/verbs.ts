@@ -110,7 +110,10 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   close: context => () => context.close(),
 }
 
-/** A page may have to download the code for unknown fields first. Then the import follows, and its errors go to `onError`. */
+/**
+ * A page may have to download the code for unknown fields first. Then the import follows, and its errors go to
+ * `onError`.
+ */
 function importWithCode(context: OpenStore, bytes: Uint8Array, how: 'join' | 'offer'): void {
   try {
     imported(context, bytes, how)
@@ -162,7 +165,9 @@ function storeValue(context: StoreContext): () => { readonly [name: string]: nev
 
 const proxies = /* @__PURE__ */ new WeakMap<object, object>()
 
-/** The value of a store as the function of a strong change gets it: the same, but that reads of its fields are reported. */
+/**
+ * The value of a store as the function of a strong change gets it: the same, but that reads of its fields are reported.
+ */
 function reportedValue<V extends object>({ local }: Plan, value: V): V {
   const get = (value: object, name: string | symbol): unknown => {
     const place = local.find(place => place.label === name)

@@ -22,7 +22,10 @@ export interface Wait<T> {
   readonly bound?: Bound
 }
 
-/** How much may wait at once. Beyond it the oldest ends, so that neither forgotten callers nor strangers fill the memory. */
+/**
+ * How much may wait at once. Beyond it the oldest ends, so that neither forgotten callers nor strangers fill the
+ * memory.
+ */
 export interface Bound {
   /** Of what, in the plural, for the reason that the oldest gets. */
   readonly what: string

@@ -1,6 +1,6 @@
 /**
- * Who listens to what, and when they are told: once a batch, after it, and only when what they watch is another value. With `flush: 'sync'`
- * a listener is also called within the first local change of the batch.
+ * Who listens to what, and when they are told: once a batch, after it, and only when what they watch is another value.
+ * With `flush: 'sync'` a listener is also called within the first local change of the batch.
  *
  * Left out: what a batch is. Who makes changes calls `tell` after them, and `tellSync` within local ones.
  */

@@ -30,8 +30,8 @@ export interface AddWinsSetEdit<Element> {
 export interface AddWinsSet<Element extends Scalar>
   extends Crdt<AddWinsSetState<Element>, ReadonlySet<Element>, AddWinsSetEdit<Element>, 'causal'> {}
 
-// Unlike in Bieniusa et al. (2012), an add also replaces the dots that it has seen. So an element has one dot per concurrent add,
-// and deltas name the elements that they remove from.
+// Unlike in Bieniusa et al. (2012), an add also replaces the dots that it has seen. So an element has one dot per
+// concurrent add, and deltas name the elements that they remove from.
 /**
  * Creates a set of strings, numbers, booleans or null in which an add wins over a concurrent delete.
  *

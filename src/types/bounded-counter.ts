@@ -1,8 +1,9 @@
 /**
  * A counter that never falls below a bound, although replicas count down without asking each other.
  *
- * What stands above the bound is divided into *rights* to decrement. A replica spends only rights that it holds, and can
- * transfer them, so no two replicas spend the same ones. Left out: asking others for rights, which is up to the application.
+ * What stands above the bound is divided into *rights* to decrement. A replica spends only rights that it holds, and
+ * can transfer them, so no two replicas spend the same ones. Left out: asking others for rights, which is up to the
+ * application.
  */
 
 import { counterMax } from '../clocks/dot'
@@ -29,7 +30,10 @@ import { memoByIdentity, once } from '../core/base/memo'
 import type { Crdt, Scope } from './contract'
 import { checkStep } from './counter-rows'
 
-/** One replica's totals in a `boundedCounter`, as of its dot `at`. Only that replica writes the row, and the totals only grow. */
+/**
+ * One replica's totals in a `boundedCounter`, as of its dot `at`. Only that replica writes the row, and the totals only
+ * grow.
+ */
 export interface BoundedCounterRow {
   readonly at: number
   /** The rights that the replica created by incrementing. */
@@ -49,7 +53,9 @@ export interface BoundedCounterValue {
   readonly rights: { readonly [replica: string]: number }
 }
 
-/** The result of `decrement` or `transfer`. If it is `short`, nothing was written, and `rights` is this replica's quota. */
+/**
+ * The result of `decrement` or `transfer`. If it is `short`, nothing was written, and `rights` is this replica's quota.
+ */
 export type Spending = { readonly kind: 'ok' } | { readonly kind: 'short'; readonly rights: number }
 
 /** The mutators of a `boundedCounter`. Amounts are safe integers of at least 0. */
@@ -65,16 +71,16 @@ export interface BoundedCounterEdit {
 /** The type that {@link boundedCounter} returns. */
 export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounterValue, BoundedCounterEdit, 'lattice'> {}
 
-// Unlike Balegas et al. (SRDS 2015), this uses rows with dots instead of a matrix of maxima. A delta includes the rows that it
-// depends on, so the bound also holds when deltas arrive out of order.
+// Unlike Balegas et al. (SRDS 2015), this uses rows with dots instead of a matrix of maxima. A delta includes the rows
+// that it depends on, so the bound also holds when deltas arrive out of order.
 /**
  * Creates a counter that never falls below `min`, even offline, because each replica can only spend its own quota.
  *
  * A quota belongs to a replica id, so a store usually loses its quota when it restarts.
  *
  * @param min The lower bound and initial value. All replicas must declare the same one. Default: 0.
- * @throws InvariantError `value` when `min` is not a safe integer, an amount is not a safe integer of at least 0, or a replica's
- * total would exceed 2^53 - 1.
+ * @throws InvariantError `value` when `min` is not a safe integer, an amount is not a safe integer of at least 0, or a
+ * replica's total would exceed 2^53 - 1.
  * @throws InvariantError `replica-id` when `transfer` receives an invalid id.
  *
  * @example
@@ -184,7 +190,10 @@ function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow
   return b.at > a.at ? b : a
 }
 
-/** Writes the writer's next row, with those of its givers. It needs them even with enough own increments, in case one is rejected. */
+/**
+ * Writes the writer's next row, with those of its givers. It needs them even with enough own increments, in case one is
+ * rejected.
+ */
 function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterRow) => BoundedCounterRow): void {
   const { writer } = scope
   const state = scope.peek()

@@ -1,8 +1,9 @@
 /**
- * The fields that a record holds for other versions of the program. They are merged, removed and saved, and no view shows them.
+ * The fields that a record holds for other versions of the program. They are merged, removed and saved, and no view
+ * shows them.
  *
- * A record's state has one slot per declared field. If it carries anything, one more slot follows: the carried fields, ascending by name and
- * outline, none of them bottom. docs/internals/schema.md explains why replicas converge.
+ * A record's state has one slot per declared field. If it carries anything, one more slot follows: the carried fields,
+ * ascending by name and outline, none of them bottom. docs/internals/schema.md explains why replicas converge.
  */
 
 import type { Reader, RecordWriter, Writer } from '../codec/format'
@@ -24,7 +25,10 @@ export interface FieldState extends FieldKey {
 
 /** In the type of a carried field, records declare nothing and carry all their fields. */
 export interface CarriedField extends FieldState {
-  /** Extends the operations of a product to carried fields. Each field brings this code, so a page loads it only with the first one. */
+  /**
+   * Extends the operations of a product to carried fields. Each field brings this code, so a page loads it only with
+   * the first one.
+   */
   extendParts(parts: ProductParts): ProductParts
   /** Writes a record that carries fields. */
   readonly writeRecord: RecordWriter
@@ -41,7 +45,9 @@ const none: readonly never[] = []
 const carriedBytes = 96
 const carriedNameMax = 1024
 
-/** Counts the memory of a carried field, and limits its name: that is sent once, but compared and hashed for every row. */
+/**
+ * Counts the memory of a carried field, and limits its name: that is sent once, but compared and hashed for every row.
+ */
 export function admitCarried(reader: Reader, name: string): void {
   if (name.length > carriedNameMax)
     reader.refuse(`a field name of at most ${carriedNameMax} characters`, name.length, 'limit')
@@ -64,7 +70,10 @@ export function carriedIn({ bottom }: Slots, state: ProductState): readonly Carr
   return state.length > bottom.length ? (state[bottom.length] as readonly CarriedField[]) : none
 }
 
-/** Writes a record by name, if the writer asks for that or the state carries fields. Returns false if it must be written by position. */
+/**
+ * Writes a record by name, if the writer asks for that or the state carries fields. Returns false if it must be written
+ * by position.
+ */
 export function writeIfNamed(record: AnyCrdt, writer: Writer, state: ProductState): boolean {
   if (writer.writeRecord === undefined && state.length === record.children.length) return false
   const write = writer.writeRecord ?? (carriedIn(record, state)[0] as CarriedField).writeRecord
@@ -75,7 +84,9 @@ export function writeIfNamed(record: AnyCrdt, writer: Writer, state: ProductStat
 /** The bottoms of the record types that have had a state with carried fields. */
 const carrying = /* @__PURE__ */ new WeakSet<object>()
 
-/** Returns false if no state of this type has carried a field so far, at any depth. It only saves searching for them. */
+/**
+ * Returns false if no state of this type has carried a field so far, at any depth. It only saves searching for them.
+ */
 export function mayCarry({ bottom, children, lens }: AnyCrdt): boolean {
   // A migration may hide fields too.
   return lens !== undefined || carrying.has(bottom) || children.some(([, child]) => mayCarry(child))
@@ -89,7 +100,10 @@ export function withCarried({ bottom }: Slots, state: ProductState, carried: rea
   return own.concat([carried])
 }
 
-/** Combines two ascending lists field by field; a missing field counts as bottom. Returns `ours` itself if nothing changes. */
+/**
+ * Combines two ascending lists field by field; a missing field counts as bottom. Returns `ours` itself if nothing
+ * changes.
+ */
 export function combineCarried(
   ours: readonly CarriedField[],
   theirs: readonly CarriedField[],
@@ -107,7 +121,10 @@ export function combineCarried(
   return fields.length === ours.length && fields.every((field, i) => field === ours[i]) ? ours : fields.slice()
 }
 
-/** Lets the operations of a product accept states with carried fields. States that carry nothing cost one comparison more. */
+/**
+ * Lets the operations of a product accept states with carried fields. States that carry nothing cost one comparison
+ * more.
+ */
 export function carryingParts(parts: ProductParts): ProductParts {
   const { length } = parts.bottom
   const partsFor = (a: ProductState, b = a): ProductParts =>

@@ -9,7 +9,9 @@ import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'
 import { checkElement, dotMapParts, keyScope, withSize } from './dot-map'
 
-/** The state of a `causalLengthSet`: a count for each element ever added. The count is odd while the element is present. */
+/**
+ * The state of a `causalLengthSet`: a count for each element ever added. The count is odd while the element is present.
+ */
 export type CausalLengthSetState<Element extends Scalar> = Champ<Element, number>
 
 /** The mutators of a `causalLengthSet`. */
@@ -32,10 +34,11 @@ export interface CausalLengthSetEdit<Element> {
 export interface CausalLengthSet<Element extends Scalar>
   extends Crdt<CausalLengthSetState<Element>, ReadonlySet<Element>, CausalLengthSetEdit<Element>, 'lattice'> {}
 
-// This is the set of Yu & Rostad (PaPoC 2020). Only the representation differs: the lengths are in a persistent map, and a delta
-// names the elements that it changes.
+// This is the set of Yu & Rostad (PaPoC 2020). Only the representation differs: the lengths are in a persistent map,
+// and a delta names the elements that it changes.
 /**
- * Creates a compact set for marks such as "starred". In a conflict, the replica that toggled the element more often wins.
+ * Creates a compact set for marks such as "starred". In a conflict, the replica that toggled the element more often
+ * wins.
  *
  * @throws InvariantError `value` when an element is not a well-formed string, a finite number, a boolean or null.
  * @throws InvariantError `counter-exhausted` when an element has been toggled 2^50 - 1 times.

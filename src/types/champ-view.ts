@@ -56,8 +56,8 @@ export function setView<Element extends Scalar, Store>(
 const cachedView: unique symbol = /* @__PURE__ */ Symbol()
 
 /**
- * Makes one facade per map. A root node keeps its first facade in a hidden property: with a subscriber every change makes one, and
- * the garbage collector's work for a WeakMap entry would be a quarter of the change.
+ * Makes one facade per map. A root node keeps its first facade in a hidden property: with a subscriber every change
+ * makes one, and the garbage collector's work for a WeakMap entry would be a quarter of the change.
  */
 function cachedViews<Key extends Scalar, Store, View>(
   facade: (kept: never) => object,

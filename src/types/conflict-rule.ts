@@ -1,4 +1,7 @@
-/** The `onConflict` option of containers. It only affects what mutators write, so it is not part of a type's wire identity. */
+/**
+ * The `onConflict` option of containers. It only affects what mutators write, so it is not part of a type's wire
+ * identity.
+ */
 
 import { invariant, show } from '../core/base/error'
 import type { Scope } from './contract'
@@ -31,7 +34,9 @@ export function conflictRule(place: string, child: unknown, options: RowOptions 
   return options.onConflict
 }
 
-/** Returns a scope that adds a mark to each delta. The mark shares a dot with the delta, so typed text stays one run. */
+/**
+ * Returns a scope that adds a mark to each delta. The mark shares a dot with the delta, so typed text stays one run.
+ */
 export function marking<State>(scope: Scope<State>, mark: (delta: State, counter: number) => State): Scope<State> {
   let taken = 0
   return {

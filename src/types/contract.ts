@@ -35,11 +35,14 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   /** True if the children are not part of the fingerprint. Each child is then encoded with its own name and type. */
   readonly isOpen?: boolean
   /**
-   * True if the state is a persistent map with independent keys: any subset is a state, and the subsets join to the whole. Sync then
-   * sends large states in parts and compares them key by key.
+   * True if the state is a persistent map with independent keys: any subset is a state, and the subsets join to the
+   * whole. Sync then sends large states in parts and compares them key by key.
    */
   readonly isKeyed?: boolean
-  /** Declares a dot store in which each write replaces all entries, so that it also replaces those that return after a rejection. */
+  /**
+   * Declares a dot store in which each write replaces all entries, so that it also replaces those that return after a
+   * rejection.
+   */
   readonly isRegister?: true
   /** Set for a dot store in which each writer has a register of its own. @internal */
   readonly hasSlots?: true
@@ -63,7 +66,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly bottom: State
 
   /**
-   * Merges two states into their least upper bound. It must never throw, and must return `a` itself when `b` adds nothing.
+   * Merges two states into their least upper bound. It must never throw, and must return `a` itself when `b` adds
+   * nothing.
    *
    * A write that only one state holds survives unless the other state has seen its dot. See {@link Seen} for shortcuts.
    *
@@ -74,20 +78,26 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   /** Returns the value that an application reads. It must return the same reference for the same state. */
   view(state: State): Value
 
-  /** Returns the mutators: the methods that a `change` callback receives. They use the scope's `read`, `take` and `emit`. */
+  /**
+   * Returns the mutators: the methods that a `change` callback receives. They use the scope's `read`, `take` and
+   * `emit`.
+   */
   edit(scope: Scope<State>): Edit
 
   /** Returns the delta that removes all content of a causal state, or `bottom` if there is none. */
   clear(state: State): State
 
-  /** True if a causal state has visible content, which keeps its map key present. Tombstones that `compact` may drop do not count. */
+  /**
+   * True if a causal state has visible content, which keeps its map key present. Tombstones that `compact` may drop do
+   * not count.
+   */
   alive(state: State): boolean
 
   /**
    * Drops data that only concurrent changes could need. All future changes have seen the dots in `horizon`.
    *
-   * It must not change the view, and returns `state` itself if it drops nothing. It may only drop live dots in `horizon`, because
-   * `since` must be able to express the result as removals.
+   * It must not change the view, and returns `state` itself if it drops nothing. It may only drop live dots in
+   * `horizon`, because `since` must be able to express the result as removals.
    */
   compact(state: State, horizon: CausalContext): State
 
@@ -103,7 +113,10 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   at?(state: State, seen: CausalContext, isExact: boolean): State
   /** True if `at` is exact for every change in the state, so that no separate log of deltas is needed. */
   remembersAll?(state: State): boolean
-  /** True if `since` with {@link Gap.selects} returns exactly the claimed changes of a state that remembers all. @internal */
+  /**
+   * True if `since` with {@link Gap.selects} returns exactly the claimed changes of a state that remembers all.
+   * @internal
+   */
   readonly selects?: boolean
   /** Returns the state without the history that only `at` needs. It must not change the view. */
   withoutHistory?(state: State): State
@@ -114,7 +127,9 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   /** Decodes a state. It must accept exactly what `write` produces, and call `reader.refuse` otherwise. */
   read(reader: Reader): State
 
-  /** The functions for reconcile, undo and `why`. Built-in types keep theirs separately; use `facetsOf` to find them. */
+  /**
+   * The functions for reconcile, undo and `why`. Built-in types keep theirs separately; use `facetsOf` to find them.
+   */
   readonly facets?: Facets<State>
   /** Builds the facets of a type with children. For `why`, the children's facets have only `why` and `part`. */
   readonly facetsFrom?: (facetsOf: FacetsOf) => Facets<State>
@@ -132,8 +147,8 @@ export interface VersionReader {
   /** Reads the named form after its mark. `hasDate` is true if the mark of dates stood before that one. */
   readNamed(type: AnyCrdt, reader: Reader, hasDate: boolean): unknown
   /**
-   * Finds out how to read positional bytes of a type with this identity (28 bits of its fingerprint). Without `own` they are read into a
-   * carried type. Returns undefined if the identity is unknown, or does not fit `own`.
+   * Finds out how to read positional bytes of a type with this identity (28 bits of its fingerprint). Without `own`
+   * they are read into a carried type. Returns undefined if the identity is unknown, or does not fit `own`.
    */
   fieldReader(own: AnyCrdt | undefined, identity: number): FieldReader | undefined
   /** The same for a whole message, in either form. */
@@ -169,7 +184,10 @@ export interface Template {
   readonly content: unknown
 }
 
-/** Returns the state of a whole replica with initial content in its untouched fields. Read this one; merge and send the other. */
+/**
+ * Returns the state of a whole replica with initial content in its untouched fields. Read this one; merge and send the
+ * other.
+ */
 export function shownState<S>(type: AnyCrdt, state: S): S {
   return type.seeding === undefined ? state : (type.seeding.shown(type, state) as S)
 }
@@ -187,7 +205,10 @@ export interface Cutting {
   size(state: unknown): number
   /** Returns true if most parts would wait for other parts, because many writers wrote little each. */
   isTangled(state: unknown): boolean
-  /** Returns a part of length `most` and the next position. The position is undefined before the first part and after the last. */
+  /**
+   * Returns a part of length `most` and the next position. The position is undefined before the first part and after
+   * the last.
+   */
   next(state: unknown, at: unknown, most: number): readonly [part: unknown, next: unknown]
 }
 
@@ -217,7 +238,10 @@ export interface KeyOf {
   readonly field?: string
   /** The path to the part that is being reconciled. After a throw, the error message includes it. */
   readonly path?: (string | number)[]
-  /** Returns the keys or elements that differ between a view and its next value, if they are known without a full comparison. */
+  /**
+   * Returns the keys or elements that differ between a view and its next value, if they are known without a full
+   * comparison.
+   */
   readonly changed?: (now: object, next: object) => Iterable<Scalar> | undefined
   /** Returns, for each item of `next`, the item of `now` that it equals or was copied from, if known. */
   readonly origins?: (now: readonly unknown[], next: readonly unknown[]) => readonly unknown[] | undefined
@@ -225,18 +249,27 @@ export interface KeyOf {
   readonly restoreBytes?: (next: unknown, now?: unknown) => unknown
 }
 
-/** A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it. */
+/**
+ * A mapping from old dots to new ones. An undo restores a write under a new dot, and earlier undo steps must find it.
+ */
 export interface Restored {
-  /** Set when a rejected change is reverted: counters undo only this writer's counts, and no row keeps the change. @internal */
+  /**
+   * Set when a rejected change is reverted: counters undo only this writer's counts, and no row keeps the change.
+   * @internal
+   */
   readonly author?: ReplicaId
   /** Returns the current dot of a write, or `dot` itself if the write was never restored. */
   find(dot: Dot): Dot
-  /** Records that a write was restored under a new dot. With `keeps`, its earlier dots stay valid for undoing edits of its content. */
+  /**
+   * Records that a write was restored under a new dot. With `keeps`, its earlier dots stay valid for undoing edits of
+   * its content.
+   */
   note(from: Dot, to: Dot, keeps?: boolean): void
 }
 
 /** Any replicated data type. */
-// The one place where descriptor types are erased: State occurs in argument and result positions, so `unknown` fits neither.
+// The one place where descriptor types are erased: State occurs in argument and result positions, so `unknown` fits
+// neither.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 export type AnyCrdt = Crdt<any, any, any>
 /** Any type of kind `causal`, which can be the child of an `orMap`. */
@@ -274,17 +307,23 @@ export interface Scope<State> {
   emit(delta: State, next?: State): void
   /** Returns the token that allows changing the state in place until the next `read`. */
   owner(): object | null
-  /** True if `emit` uses its delta even when it receives `next`. False in a replica's first change, whose state is its delta. */
+  /**
+   * True if `emit` uses its delta even when it receives `next`. False in a replica's first change, whose state is its
+   * delta.
+   */
   needsDelta(): boolean
-  /** Has `flush` called before the next use of the change. Returns false if this scope must see each edit at once. @internal */
+  /**
+   * Has `flush` called before the next use of the change. Returns false if this scope must see each edit at once.
+   * @internal
+   */
   defer?(flush: () => void): boolean
 }
 
 /**
  * The dots that one operand of a join has seen.
  *
- * With `names`, the operand lists each of these dots, live or removed, under its key. It then cannot affect keys that it does not
- * list. The same holds for an empty context.
+ * With `names`, the operand lists each of these dots, live or removed, under its key. It then cannot affect keys that
+ * it does not list. The same holds for an empty context.
  */
 export interface Seen extends CausalContext {
   readonly names?: boolean
@@ -296,10 +335,16 @@ export function namedSeen(seen: CausalContext): Seen {
   return Object.assign(copyReplicaMap(seen), { names: true })
 }
 
-/** The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences keep their tombstones. */
+/**
+ * The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences
+ * keep their tombstones.
+ */
 export type Horizon = CausalContext & {
   readonly isOpen?: boolean
-  /** Writes and deletions with a larger stamp are kept, because changes of offline clients may compete with them. @internal */
+  /**
+   * Writes and deletions with a larger stamp are kept, because changes of offline clients may compete with them.
+   * @internal
+   */
   readonly keepsAfter?: number
 }
 
@@ -319,8 +364,8 @@ export function touchesOnlyNamed(seen: Seen): boolean {
 }
 
 /**
- * True if a join may skip the parts that both states share. False if an operand lists removals of its own dots, which the join
- * drops.
+ * True if a join may skip the parts that both states share. False if an operand lists removals of its own dots, which
+ * the join drops.
  *
  * @example
  * ```ts
@@ -370,8 +415,8 @@ export interface Contribution {
 /**
  * Creates the scope for a part of a state.
  *
- * `part` selects the part, and `wrap` turns its delta into a delta of the parent. `put` replaces the part in the parent. Without
- * `put`, the part is never changed in place.
+ * `part` selects the part, and `wrap` turns its delta into a delta of the parent. `put` replaces the part in the
+ * parent. Without `put`, the part is never changed in place.
  *
  * @example
  * ```ts
@@ -485,9 +530,13 @@ export function emitClear<State>(
   if (delta !== type.bottom) scope.emit(delta)
 }
 
-// Refuses what cannot stand inside of a data type: values, functions that were not called, types that cannot be removed.
+// Refuses what cannot stand inside of a data type: values, functions that were not called, types that cannot be
+// removed.
 
-/** `place` says where the type stands: an outer type, or a field. What `isRemoved` with its key or element must be causal. */
+/**
+ * `place` says where the type stands: an outer type, or a field. What `isRemoved` with its key or element must be
+ * causal.
+ */
 export function checkType(place: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
   if (isElement && type?.seeding)
     throw new InvariantError(

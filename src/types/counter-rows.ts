@@ -1,12 +1,13 @@
 /**
  * The state that counters share: a row for each writer, of which the later wins, with a baseline that was cleared away.
  *
- * A row has a running sum and no dots to remove, since increments concurrent with a removal must survive it: a removal sets
- * the baseline to the sum as its author saw it. Left out: what a counter lets its users do; see the files of the types.
+ * A row has a running sum and no dots to remove, since increments concurrent with a removal must survive it: a removal
+ * sets the baseline to the sum as its author saw it. Left out: what a counter lets its users do; see the files of the
+ * types.
  *
- * Source: Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). We differ: a
- * row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the later
- * of each.
+ * Source: Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). We differ:
+ * a row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the
+ * later of each.
  */
 
 import { hasSeen } from '../clocks/causal-context'
@@ -29,8 +30,8 @@ import { InvariantError, invariant, show } from '../core/base/error'
 import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
 /**
- * One replica's row in a counter: its `sum` as of its dot `at`, and the cleared `baseSum` as of its dot `baseAt` (0 if never
- * cleared).
+ * One replica's row in a counter: its `sum` as of its dot `at`, and the cleared `baseSum` as of its dot `baseAt` (0 if
+ * never cleared).
  */
 export interface CounterRow {
   readonly at: number
@@ -60,8 +61,8 @@ export function counterType<Edit>(
     edit,
     clear: clearRows,
     alive: state => !everyReplica(state, row => !isOpen(row)),
-    // A cleared row must stay: its writer may not have seen the removal and count on from its old sum, of which only the
-    // baseline tells how much is gone. A row does not know the dot of its removal, so not when that is stable.
+    // A cleared row must stay: its writer may not have seen the removal and count on from its old sum, of which only
+    // the baseline tells how much is gone. A row does not know the dot of its removal, so not when that is stable.
     compact: state => state,
     since: (newer, older, gap) =>
       gap.resend

@@ -16,7 +16,8 @@ export interface DisableWinsFlagEdit {
 /** The type that {@link disableWinsFlag} returns. */
 export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, DisableWinsFlagEdit, 'causal'> {}
 
-// Unlike the flag of Almeida, Shoker & Baquero (JPDC 2018), this one starts as true, so that it only has to store disables.
+// Unlike the flag of Almeida, Shoker & Baquero (JPDC 2018), this one starts as true, so that it only has to store
+// disables.
 /**
  * Creates a boolean that starts as true. `disable` wins over a concurrent `enable`.
  *

@@ -1,12 +1,12 @@
 /**
  * The dot store for values: a map from dots to values, with the causal join that most types use.
  *
- * It is an array sorted by dot, almost always of length one. An entry is live or a tombstone (`goneStamp`). A delta holds its
- * removals as tombstones under their keys, so a receiver only touches the keys that the delta names. A replica keeps a tombstone
- * only until the removed write arrives. So live ⊆ seen, and tombstones ∩ seen = ∅.
+ * It is an array sorted by dot, almost always of length one. An entry is live or a tombstone (`goneStamp`). A delta
+ * holds its removals as tombstones under their keys, so a receiver only touches the keys that the delta names. A
+ * replica keeps a tombstone only until the removed write arrives. So live ⊆ seen, and tombstones ∩ seen = ∅.
  *
- * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotFun). Unlike the paper, we keep removals out of `seen`: a replica
- * that receives a removal has not yet seen the original change, which may have written more.
+ * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotFun). Unlike the paper, we keep removals out of `seen`:
+ * a replica that receives a removal has not yet seen the original change, which may have written more.
  */
 
 import { type CausalContext, hasSeen } from '../clocks/causal-context'
@@ -138,8 +138,8 @@ export function latestEntry<Value>(store: DotFun<Value>): DotEntry<Value> | unde
 /**
  * Merges two dot stores with the causal join. O(entries).
  *
- * A write survives unless one operand has a tombstone for it, or has seen it and no longer holds it. A tombstone stays until an
- * operand has seen its dot.
+ * A write survives unless one operand has a tombstone for it, or has seen it and no longer holds it. A tombstone stays
+ * until an operand has seen its dot.
  *
  * @example
  * ```ts
@@ -198,7 +198,8 @@ function orderAt(a: DotFun<unknown>, i: number, b: DotFun<unknown>, j: number): 
 }
 
 /**
- * Returns the delta that brings a replica with `older` up to `newer`. It implements `since` for a dot store in O(entries).
+ * Returns the delta that brings a replica with `older` up to `newer`. It implements `since` for a dot store in
+ * O(entries).
  *
  * @example
  * ```ts

@@ -1,8 +1,9 @@
 /**
  * The dot store for keyed data: a persistent map from keys to states of one type, joined key by key.
  *
- * Keys with an empty state are omitted. A join skips parts that both states share by reference. So it costs O(d log n) for d
- * differing keys, and a delta costs only the keys that it names. Sets and maps add a view and mutators; a set is a map of flags.
+ * Keys with an empty state are omitted. A join skips parts that both states share by reference. So it costs O(d log n)
+ * for d differing keys, and a delta costs only the keys that it names. Sets and maps add a view and mutators; a set is
+ * a map of flags.
  *
  * Source: Almeida, Shoker & Baquero (JPDC 2018), section 7 (DotMap).
  */
@@ -199,7 +200,8 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
 /**
  * Adds the property `size` to the mutators of a set or map.
  *
- * Mutators are made for every change, so they share one getter: V8 turns a literal with a getter of its own into a slow dictionary.
+ * Mutators are made for every change, so they share one getter: V8 turns a literal with a getter of its own into a slow
+ * dictionary.
  */
 export function withSize<Edit>(count: () => number, mutators: Omit<Edit, 'size'>): Edit {
   ;(mutators as unknown as Counted)[countOf] = count

@@ -90,8 +90,8 @@ function clearedBetween(before: CounterState, after: CounterState): number {
 }
 
 /**
- * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes as
- * far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
+ * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes
+ * as far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
  *
  * After a reload, the row that the change counted in is not the writer's own.
  */

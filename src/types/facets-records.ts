@@ -12,7 +12,9 @@ import { attempt, carriedScope, copyState } from './record-fields'
 import type { Fields, StructState, StructValue } from './struct'
 import { sourceOf } from './view-source'
 
-/** A plain next value may leave fields out, which then stay. Only a view of the same type also sets the carried fields. */
+/**
+ * A plain next value may leave fields out, which then stay. Only a view of the same type also sets the carried fields.
+ */
 export function structFacets(
   type: Crdt<StructState, StructValue<Fields>, unknown>,
   facetsOf: FacetsOf,

@@ -18,7 +18,10 @@ export interface RowUndo {
   readonly restored: Restored
 }
 
-/** Returns a `Restored` that keeps every name of a write. Many steps may know a write in a hidden row, or a count that stands for several. */
+/**
+ * Returns a `Restored` that keeps every name of a write. Many steps may know a write in a hidden row, or a count that
+ * stands for several.
+ */
 export function keepingNames(restored: Restored): Restored {
   return {
     ...restored,
@@ -29,7 +32,10 @@ export function keepingNames(restored: Restored): Restored {
   }
 }
 
-/** Returns true if the content in `scope` has writes besides those of `made`. It tries the undo on a copy and looks at what is left. */
+/**
+ * Returns true if the content in `scope` has writes besides those of `made`. It tries the undo on a copy and looks at
+ * what is left.
+ */
 export function isBuiltOn({ child, facetsOf, restored }: RowUndo, scope: Scope<unknown>, made: unknown): boolean {
   if (scope.peek() === made) return false
   const now = scope.read()
@@ -72,7 +78,10 @@ export function addedDeletions(old: Row, next: Row): readonly Mark[] {
   return marksOf(next, 'deleted').filter(mark => !holds(old[0] as readonly Mark[], mark))
 }
 
-/** Takes back the deletion marks of a change. Returns false if it has none, or the content that they hid has been cleared. */
+/**
+ * Takes back the deletion marks of a change. Returns false if it has none, or the content that they hid has been
+ * cleared.
+ */
 export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: Row): boolean {
   const now = scope.peek()
   const standing = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))

@@ -57,8 +57,8 @@ export function dotFunFacets<Payload, Value, Edit>(
 /**
  * Undoes a change of a dot store: removes its remaining writes, and restores the replaced values under new dots.
  *
- * It does nothing if a later write has replaced the change, or has followed its removal. Restored values keep their old stamps. So a
- * concurrent write that had lost to the change now wins, whenever it arrives.
+ * It does nothing if a later write has replaced the change, or has followed its removal. Restored values keep their old
+ * stamps. So a concurrent write that had lost to the change now wins, whenever it arrives.
  *
  * @example
  * ```ts

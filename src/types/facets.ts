@@ -1,8 +1,8 @@
 /**
  * Finds the facets of a type: reconcile, undo and `why`.
  *
- * A custom type provides its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, so that a bundler can drop them or
- * load them later.
+ * A custom type provides its own. Those of built-in types are in `facets-*.ts` and `reasons.ts`, so that a bundler can
+ * drop them or load them later.
  */
 
 import { memoByIdentity } from '../core/base/memo'

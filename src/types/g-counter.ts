@@ -14,11 +14,13 @@ export interface GCounterEdit {
 /** The type that {@link gCounter} returns. */
 export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'causal'> {}
 
-// Unlike in Shapiro et al. (2011), a row keeps its dot and a baseline, so that the counter can be the child of an `orMap`.
+// Unlike in Shapiro et al. (2011), a row keeps its dot and a baseline, so that the counter can be the child of an
+// `orMap`.
 /**
  * Creates a counter that only goes up. Concurrent increments all count, and cannot be undone.
  *
- * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed 2^53 - 1.
+ * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
+ * 2^53 - 1.
  *
  * @example
  * ```ts

@@ -115,7 +115,8 @@ export function productLattice<A extends Storable, B extends Storable>(
 /**
  * Creates a lattice of pairs in which the pair with the larger first part wins. On a tie, the second parts merge.
  *
- * @param first A totally ordered lattice: max, min, or a lexicographic pair of those. Otherwise a join could invent pairs.
+ * @param first A totally ordered lattice: max, min, or a lexicographic pair of those. Otherwise a join could invent
+ * pairs.
  *
  * @example
  * ```ts

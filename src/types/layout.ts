@@ -16,7 +16,10 @@ export const recordOutline = 'openStruct1'
 /** How deep the records of another version may nest. */
 export const recordDepthMax = 32
 
-/** Returns the child of a built-in container. Custom types are not looked into: they may write their children in any way. */
+/**
+ * Returns the child of a built-in container. Custom types are not looked into: they may write their children in any
+ * way.
+ */
 function elementOf({ tag, children }: AnyCrdt): AnyCrdt | undefined {
   return /^(orMap|list|movableList|tree)$/.test(tag) ? children[0]?.[1] : undefined
 }

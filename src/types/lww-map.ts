@@ -36,13 +36,13 @@ export interface LwwMap<T> extends Crdt<LwwMapState<T>, ReadonlyMap<string, T>, 
   readonly schema?: StandardSchema
 }
 
-// Unlike in Shapiro et al. (2011), a write removes the dots of the writes that it has seen. So a key has one entry after sequential
-// use, and its tombstone can be compacted.
+// Unlike in Shapiro et al. (2011), a write removes the dots of the writes that it has seen. So a key has one entry
+// after sequential use, and its tombstone can be compacted.
 /**
  * Creates a map from strings to plain values in which the last `set` or `delete` of each key wins.
  *
- * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or `options.schema` rejects
- * it.
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or
+ * `options.schema` rejects it.
  *
  * @example
  * ```ts

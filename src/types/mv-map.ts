@@ -34,10 +34,11 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
 
 // Unlike Dynamo (DeCandia et al., SOSP 2007), this has one causal context for the whole map instead of one per key.
 /**
- * Creates a map that keeps all concurrent writes of a key in an array, so that your application can resolve the conflict.
+ * Creates a map that keeps all concurrent writes of a key in an array, so that your application can resolve the
+ * conflict.
  *
- * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or `options.schema` rejects
- * it.
+ * @throws InvariantError `value` when a key is not a well-formed string, a value is not JSON, bytes or a date, or
+ * `options.schema` rejects it.
  *
  * @example
  * ```ts

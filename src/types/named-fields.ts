@@ -1,9 +1,10 @@
 /**
  * Writes the named form: bytes that describe their own fields, and are equal in all versions of a program.
  *
- * It starts like an `openStruct` with one field, {@link namedMark}, so releases that cannot read it ask for an upgrade. The outline of the type
- * and the state follow. Each record is a list of its non-empty fields, ascending by name and outline. A field starts with a number: 0 if its name
- * and outline follow, 1 for the same if the writer has two types under that name, else 2 + its index in the order of first use.
+ * It starts like an `openStruct` with one field, {@link namedMark}, so releases that cannot read it ask for an upgrade.
+ * The outline of the type and the state follow. Each record is a list of its non-empty fields, ascending by name and
+ * outline. A field starts with a number: 0 if its name and outline follow, 1 for the same if the writer has two types
+ * under that name, else 2 + its index in the order of first use.
  */
 
 import type { RecordWriter, Writer } from '../codec/format'
@@ -54,7 +55,8 @@ export function namedRecords(): RecordWriter {
 /**
  * Writes a record by name. `index` has the fields written so far, if all records are written by name.
  *
- * Names amid positions are fine for hashes and sizes, but cannot be read back: `needsForm` tells encoders to start over.
+ * Names amid positions are fine for hashes and sizes, but cannot be read back: `needsForm` tells encoders to start
+ * over.
  */
 export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState, index?: Map<string, number>): void {
   const { children } = record

@@ -59,13 +59,14 @@ export interface OrMap<Child extends AnyCausalCrdt>
 /** The hidden second argument of `at`, with which `setRow` reaches the type and scope of a row. */
 export type RowVisitor = (child: AnyCausalCrdt, scope: Scope<unknown>) => unknown
 
-// Unlike in Almeida, Shoker & Baquero (JPDC 2018), keys have their own presence dots, and counters are removed through baselines.
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), keys have their own presence dots, and counters are removed through
+// baselines.
 /**
  * Creates a map from strings to replicated children of one type, such as records by id.
  *
  * @param child The type of the values. It must be of kind `causal`, because a lattice cannot be removed.
- * @param options Set `onConflict` when the child is a `struct`. Without it, a row that is deleted during an edit keeps only that
- * edit.
+ * @param options Set `onConflict` when the child is a `struct`. Without it, a row that is deleted during an edit keeps
+ * only that edit.
  * @throws InvariantError `value` when a key is not a well-formed string.
  * @throws InvariantError `argument` when the child is not of kind `causal`.
  *
@@ -149,7 +150,9 @@ function isHidden(row: Slot): boolean {
   return isMarked(row) && !isPresent(row)
 }
 
-/** What hides under an absent key, marks of removals, stays: it must go on to win, and taking it away would be an edit. */
+/**
+ * What hides under an absent key, marks of removals, stays: it must go on to win, and taking it away would be an edit.
+ */
 function removeRow(scope: Scope<Slot>, slot: SlotType): void {
   if (!slot.alive(scope.peek())) return
   if (slot.rule === undefined) emitClear(scope, slot)
@@ -163,7 +166,8 @@ function creation(scope: Scope<Slot>): Mark {
 function createRow(scope: Scope<Slot>, slot: SlotType): void {
   if (isHidden(scope.peek())) emitClear(scope, slot)
   if (slot.rule !== undefined && isCreated(scope.peek())) editing(scope, slot.rule).emit(slot.bottom)
-  // The first and the last creation stay, and one of them is from an earlier change. So rebasing never takes this for a deletion.
+  // The first and the last creation stay, and one of them is from an earlier change. So rebasing never takes this for a
+  // deletion.
   else scope.emit([replacing(marksOf(scope.peek()).slice(1, -1), creation(scope)), slot.bottom[1]])
 }
 

@@ -1,8 +1,8 @@
 /**
  * What `maxRegister` and `minRegister` share: a register of numbers in which the one that goes furthest shows.
  *
- * It keeps the dots of its writes although a maximum needs none: under a removed key only the writes that the remover had
- * seen go away, and then a write that went less far has to show again.
+ * It keeps the dots of its writes although a maximum needs none: under a removed key only the writes that the remover
+ * had seen go away, and then a write that went less far has to show again.
  */
 
 import { checkValue } from '../codec/check-value'

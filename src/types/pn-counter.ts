@@ -21,7 +21,8 @@ export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, '
 /**
  * Creates a counter that goes up and down. Concurrent increments and decrements all count.
  *
- * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed 2^53 - 1.
+ * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
+ * 2^53 - 1.
  *
  * @example
  * ```ts

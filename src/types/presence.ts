@@ -34,8 +34,8 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
  * @throws InvariantError `value` when a value is not JSON, bytes or a date.
- * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted` when it
- * is in 2074 or later.
+ * @throws InvariantError `argument` when the time for `evict` is not an integer of at least 0, and `clock-exhausted`
+ * when it is in 2074 or later.
  *
  * @example
  * ```ts

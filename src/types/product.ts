@@ -1,8 +1,8 @@
 /**
  * The product of several types: a tuple of their states, each joined by its own rule.
  *
- * Structs and the rows of an `orMap` are products. Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC
- * 2018), section 4.
+ * Structs and the rows of an `orMap` are products. Source: Almeida, Shoker & Baquero, "Delta State Replicated Data
+ * Types" (JPDC 2018), section 4.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -81,7 +81,8 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
 }
 
 /**
- * Creates the scope for child `i` of a product. `others` fills the rest of each delta, and is usually the product's `bottom`.
+ * Creates the scope for child `i` of a product. `others` fills the rest of each delta, and is usually the product's
+ * `bottom`.
  *
  * @example
  * ```ts

@@ -1,8 +1,8 @@
 /**
  * Explains the value of a type: the facets `why` and `part`.
  *
- * Every store has these, because `handle.why()` is synchronous. So this file imports no code of a particular type, and is
- * separate from reconcile and undo (`facets.ts`), which a store loads on first use.
+ * Every store has these, because `handle.why()` is synchronous. So this file imports no code of a particular type, and
+ * is separate from reconcile and undo (`facets.ts`), which a store loads on first use.
  */
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'

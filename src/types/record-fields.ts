@@ -1,5 +1,6 @@
 /**
- * Treats the declared and the carried fields of a record alike, so that undo does the same in every version of a program.
+ * Treats the declared and the carried fields of a record alike, so that undo does the same in every version of a
+ * program.
  */
 
 import { emptyContext } from '../clocks/causal-context'
@@ -38,7 +39,10 @@ export function carriedScope(scope: Scope<ProductState>, record: AnyCrdt, key: C
   )
 }
 
-/** Returns false if the type has no facets or refuses the value. A field that the application cannot see must not fail its edit. */
+/**
+ * Returns false if the type has no facets or refuses the value. A field that the application cannot see must not fail
+ * its edit.
+ */
 export function attempt(edit: () => void): boolean {
   try {
     edit()
@@ -89,7 +93,10 @@ function clearedOf(type: AnyCrdt, state: unknown): unknown {
   return type.join(state, removal, aheadIn(type, removal), emptyContext(), null) as unknown
 }
 
-/** Returns true if a causal part shows something. The kind of a record does not tell: it depends on which fields are declared. */
+/**
+ * Returns true if a causal part shows something. The kind of a record does not tell: it depends on which fields are
+ * declared.
+ */
 export function hasRemovable(type: AnyCrdt, state: unknown): boolean {
   if (!isPlainRecord(type)) return type.kind === 'causal' && type.alive(state)
   return fieldsOf(type, state as ProductState).some(field => hasRemovable(field.type, field.state))

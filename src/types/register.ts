@@ -1,8 +1,8 @@
 /**
  * The plain value: a register that keeps one write.
  *
- * It keeps nothing of the others, so a write cannot be taken back to show what was there before: a lattice. It is for data
- * whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
+ * It keeps nothing of the others, so a write cannot be taken back to show what was there before: a lattice. It is for
+ * data whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
  */
 import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
@@ -26,9 +26,11 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
   readonly schema?: StandardSchema
 }
 
-// Unlike in the LWW-Register of Shapiro et al. (2011), a stamp is never below one that its writer has seen, and ties have an order.
+// Unlike in the LWW-Register of Shapiro et al. (2011), a stamp is never below one that its writer has seen, and ties
+// have an order.
 /**
- * Creates a single value for `strong` and `quorum` fields. It keeps only the last write, so it cannot be the child of an `orMap`.
+ * Creates a single value for `strong` and `quorum` fields. It keeps only the last write, so it cannot be the child of
+ * an `orMap`.
  *
  * The value's type follows from `initial`. To narrow it, write `register<'on' | 'off'>('off')`.
  *

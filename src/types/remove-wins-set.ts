@@ -7,7 +7,9 @@ import type { Crdt, Scope } from './contract'
 import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
 import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
 
-/** The state of a `removeWinsSet`: for each element, the adds (true) and deletes (false) that no later write has seen. */
+/**
+ * The state of a `removeWinsSet`: for each element, the adds (true) and deletes (false) that no later write has seen.
+ */
 export type RemoveWinsSetState<Element extends Scalar> = DotMap<Element, DotFun<boolean>>
 
 /** The mutators of a `removeWinsSet`. */
@@ -30,8 +32,8 @@ export interface RemoveWinsSetEdit<Element> {
 export interface RemoveWinsSet<Element extends Scalar>
   extends Crdt<RemoveWinsSetState<Element>, ReadonlySet<Element>, RemoveWinsSetEdit<Element>, 'causal'> {}
 
-// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot fun of booleans instead of a map from booleans to dots.
-// Removes can be compacted once they are stable.
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot fun of booleans instead of a map from
+// booleans to dots. Removes can be compacted once they are stable.
 /**
  * Creates a set of strings, numbers, booleans or null in which a delete wins over a concurrent add.
  *

@@ -23,12 +23,13 @@ export interface ResettableCounter extends Crdt<ResettableCounterState, number, 
 
 const rows = { bottom: /* @__PURE__ */ emptyReplicaMap<CounterRow>(), clear: clearRows }
 
-// Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline. The join keeps the later of each, so
-// a reset needs no new row.
+// Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline. The join keeps the
+// later of each, so a reset needs no new row.
 /**
  * Creates a counter that can be reset to zero. A reset removes only the counts that it has seen.
  *
- * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed 2^53 - 1.
+ * @throws InvariantError `value` when an amount is not a safe integer of at least 0, or a replica's total would exceed
+ * 2^53 - 1.
  *
  * @example
  * ```ts

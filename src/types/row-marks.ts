@@ -1,7 +1,8 @@
 /**
  * The dot store that says whether a row of a map or a movable list is present. See docs/internals/rows.md.
  *
- * Without `onConflict` it holds only the dots that created the row. With it, edits leave a mark too, and a deletion only hides the row.
+ * Without `onConflict` it holds only the dots that created the row. With it, edits leave a mark too, and a deletion
+ * only hides the row.
  */
 
 import { hasSeen } from '../clocks/causal-context'
@@ -71,7 +72,10 @@ export function deletionMarks(scope: Scope<unknown>, row: Row, rule: ConflictRul
   return [{ ...dotEntry<MarkKind>(scope.writer, scope.take(), 0, 'deleted'), covers, time }]
 }
 
-/** Returns a scope of the same row whose deltas count as edits. An edit of a row that is hidden here does not restore it. */
+/**
+ * Returns a scope of the same row whose deltas count as edits. An edit of a row that is hidden here does not restore
+ * it.
+ */
 export function editing(scope: Scope<Row>, rule: ConflictRule): Scope<Row> {
   if (rule === undefined) return scope
   return marking(scope, (delta, counter) => {

@@ -1,8 +1,9 @@
 /**
  * Validators for values from outside, by the interface that validation libraries share.
  *
- * A validator runs on local writes and when a value is read, never in a join: what one replica refused to merge, another
- * would have, and the two would differ for ever. Left out: validators that answer later, since edits and views do not wait.
+ * A validator runs on local writes and when a value is read, never in a join: what one replica refused to merge,
+ * another would have, and the two would differ for ever. Left out: validators that answer later, since edits and views
+ * do not wait.
  *
  * Source: the Standard Schema specification, version 1 (standardschema.dev), of which this is the part that is needed.
  */
@@ -38,7 +39,10 @@ export interface SchemaIssue {
  * @see docs/validation.md
  */
 export interface SchemaOptions<Output> {
-  /** Validates local writes, and hides invalid values from other replicas. It must be synchronous and accept its own output. */
+  /**
+   * Validates local writes, and hides invalid values from other replicas. It must be synchronous and accept its own
+   * output.
+   */
   readonly schema: StandardSchema<Output>
 }
 

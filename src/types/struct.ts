@@ -123,8 +123,9 @@ export function editOf(
 }
 
 /**
- * Stands before the fields where one of them holds bytes among its values: a key as in `value-writer.ts`, of a field that no
- * program has. Earlier releases cannot read bytes; they take it for a field that only a newer program knows, and wait.
+ * Stands before the fields where one of them holds bytes among its values: a key as in `value-writer.ts`, of a field
+ * that no program has. Earlier releases cannot read bytes; they take it for a field that only a newer program knows,
+ * and wait.
  */
 const bytesField = '\0'
 const bytesMark = [0x11, 0] as const
@@ -132,17 +133,19 @@ const bytesMark = [0x11, 0] as const
 /** The type that {@link openStruct} returns. */
 export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructValue<F>, StructEdit<F>, StructKind<F>> {}
 
-// It is written as `[[name, type, state], …]`, sorted by name and without empty fields. `type` is a number that stands for the
-// field's shape. So equal content has equal bytes in all versions of a program. A change costs O(fields) plus the children's cost.
-// Source: Almeida, Shoker & Baquero (JPDC 2018), section 4: a product of lattices, here over unlimited names of which almost all are
-// bottom.
+// It is written as `[[name, type, state], …]`, sorted by name and without empty fields. `type` is a number that stands
+// for the field's shape. So equal content has equal bytes in all versions of a program. A change costs O(fields) plus
+// the children's cost. Source: Almeida, Shoker & Baquero (JPDC 2018), section 4: a product of lattices, here over
+// unlimited names of which almost all are bottom.
 /**
  * Creates a `struct` whose bytes include field names, so that `decode` still works after you add fields.
  *
- * Each non-empty field costs 4 bytes plus its name. A store does not need it: there, a plain `struct` can gain fields too.
+ * Each non-empty field costs 4 bytes plus its name. A store does not need it: there, a plain `struct` can gain fields
+ * too.
  *
  * @throws InvariantError `argument` when a field name is `__proto__` or not a well-formed string.
- * @throws DecodeError `upgrade` when the bytes contain an unknown field, and `type` when a known field has another type.
+ * @throws DecodeError `upgrade` when the bytes contain an unknown field, and `type` when a known field has another
+ * type.
  *
  * @example
  * ```ts

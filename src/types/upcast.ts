@@ -1,7 +1,8 @@
 /**
  * A type that converts older values to a newer form when they are read.
  *
- * Only the view differs. Stored values are not rewritten, because every replica would do so and each write would be a change.
+ * Only the view differs. Stored values are not rewritten, because every replica would do so and each write would be a
+ * change.
  */
 
 import { valuesEqual } from '../codec/value'
@@ -13,8 +14,8 @@ import { hiddenIn } from './view-source'
 /** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
 
-// Source: Young, "Versioning in an Event Sourced System" (2016), on upcasters. We upcast the view instead of each event, once per
-// version of the state.
+// Source: Young, "Versioning in an Event Sourced System" (2016), on upcasters. We upcast the view instead of each
+// event, once per version of the state.
 /**
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *

@@ -1,5 +1,6 @@
 /**
- * Links the view of a record to the fields that it carries, so that `reconcile` can transfer what the view does not show.
+ * Links the view of a record to the fields that it carries, so that `reconcile` can transfer what the view does not
+ * show.
  */
 
 import { OnObject } from '../core/base/attached'

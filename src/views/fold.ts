@@ -10,7 +10,10 @@ import type { Scalar } from '../core/collections/key'
 import { type Entries, perSeries } from './incremental'
 import { resultsOf } from './rows'
 
-/** A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its identity. */
+/**
+ * A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its
+ * identity.
+ */
 export interface Fold<Value, Sum, Key extends Scalar = string> {
   /** The result for an empty map. */
   readonly zero: Sum
@@ -87,8 +90,8 @@ export function sum<Value, Key extends Scalar = string>(
 }
 
 /**
- * Creates a function that counts the matching entries of a replicated map or set, and rechecks only changed entries. Throws like
- * {@link fold}.
+ * Creates a function that counts the matching entries of a replicated map or set, and rechecks only changed entries.
+ * Throws like {@link fold}.
  *
  * @example
  * ```ts

@@ -40,8 +40,8 @@ export function mapValues<Value, Result, Key extends Scalar = string>(
 /**
  * Creates a function that filters a replicated map or set, and rechecks only changed entries.
  *
- * `keeps` must be pure. For a set, it receives the element as both value and key. The result is in hash order, which may differ from
- * the input's order.
+ * `keeps` must be pure. For a set, it receives the element as both value and key. The result is in hash order, which
+ * may differ from the input's order.
  *
  * @throws InvariantError `argument` if the input is not a replicated map or set, such as a plain `Map`.
  *

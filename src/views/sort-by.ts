@@ -1,8 +1,8 @@
 /**
  * Sorts the entries of a map or set, with access by index.
  *
- * A B+tree holds the entries, and only changed entries move between versions. Ties are broken by key, so the order depends only on
- * the content. For two orders, create two views.
+ * A B+tree holds the entries, and only changed entries move between versions. Ties are broken by key, so the order
+ * depends only on the content. For two orders, create two views.
  */
 
 import { invariant } from '../core/base/error'
@@ -18,7 +18,10 @@ import { updateResults } from './rows'
 /** The result of `sortBy`: an immutable, array-like list of `[key, value]` entries. */
 export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Key, Value]> {
   readonly length: number
-  /** Returns the entry at an index. A negative index counts from the end. An unchanged entry keeps its identity. O(log n). */
+  /**
+   * Returns the entry at an index. A negative index counts from the end. An unchanged entry keeps its identity. O(log
+   * n).
+   */
   at(index: number): readonly [Key, Value] | undefined
   /** Returns a range of entries as a new array, like `Array.prototype.slice`. O(entries + log n). */
   slice(from?: number, to?: number): readonly (readonly [Key, Value])[]
@@ -31,7 +34,10 @@ export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Ke
 export interface SortOptions<R extends Rank> {
   /** True to sort the largest ranks first. Ties still ascend by key. Default: false. */
   readonly descending?: boolean
-  /** A total order of ranks. Default: by type, then numbers by value, strings by UTF-16 code units, and arrays item by item. */
+  /**
+   * A total order of ranks. Default: by type, then numbers by value, strings by UTF-16 code units, and arrays item by
+   * item.
+   */
   readonly compare?: (a: R, b: R) => number
 }
 
@@ -61,7 +67,8 @@ const measure = { zero: null, of: () => null, plus: () => null, minus: () => nul
  *
  * `rankOf` must be pure. Ties are broken by key, so every replica has the same order.
  *
- * @throws InvariantError `argument` if the input is not a replicated map or set, or if `compare` is found to be inconsistent.
+ * @throws InvariantError `argument` if the input is not a replicated map or set, or if `compare` is found to be
+ * inconsistent.
  *
  * @example
  * ```ts

@@ -9,7 +9,8 @@ import { shownState } from '../types/contract'
 /**
  * Returns the read-only value of a replica or delta. Unchanged parts keep their identity (`===`) between versions.
  *
- * Maps and sets are a `ReadonlyMap` or `ReadonlySet`, structs are plain objects, and counters and registers are plain values.
+ * Maps and sets are a `ReadonlyMap` or `ReadonlySet`, structs are plain objects, and counters and registers are plain
+ * values.
  *
  * @example
  * ```ts

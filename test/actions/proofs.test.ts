@@ -137,7 +137,10 @@ test(
 )
 
 test('a proof costs 8 bytes, and a record keeps marks with and without one', () => {
-  const [bare, proven] = [{ life: 5, count: 9 }, { life: 5, count: 9, proof: 2 ** 52 }] // biome-ignore format: one line
+  const [bare, proven] = [
+    { life: 5, count: 9 },
+    { life: 5, count: 9, proof: 2 ** 52 },
+  ]
   const sizeOf = (mark: Mark) => {
     const report = { history: { floor: 0, lives: [mark] }, marks: new Map(), loss: undefined }
     const message = { to: 'recovery', kind: 'update', ...report } as const
@@ -148,7 +151,8 @@ test('a proof costs 8 bytes, and a record keeps marks with and without one', () 
   expect(decodeReport(encodeReport(report))).toStrictEqual(report)
 })
 
-// The key and the message count up from 0. The paper has the vector for 15 bytes, and the reference implementation the others.
+// The key and the message count up from 0. The paper has the vector for 15 bytes, and the reference implementation the
+// others.
 test.each([
   [0, 0x726fdb47dd0e0e31n],
   [1, 0x74f839c593dc67fdn],

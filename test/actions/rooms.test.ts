@@ -1,4 +1,5 @@
-// Actions in rooms, over real sockets: follow-ups across rooms and in closed ones, every way to store a room, and two processes.
+// Actions in rooms, over real sockets: follow-ups across rooms and in closed ones, every way to store a room, and two
+// processes.
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, readRoom, rooms } from 'meldkit/rooms'

@@ -1,4 +1,5 @@
-// Actions between one server and its clients, in virtual time. `rooms.test.ts` has rooms, and `races.test.ts` random faults.
+// Actions between one server and its clients, in virtual time. `rooms.test.ts` has rooms, and `races.test.ts` random
+// faults.
 
 import { randomBytes } from 'node:crypto'
 import type { OperationId, Outcome } from 'meldkit'

@@ -23,7 +23,9 @@ function isPresent(element: SetElement, writes: readonly W[]): boolean {
   return longest(element, writes) % 2 === 1
 }
 
-/** The length of the longest chain of turns of an element, each of which had seen the one before: no maxima, no sums. */
+/**
+ * The length of the longest chain of turns of an element, each of which had seen the one before: no maxima, no sums.
+ */
 function longest(element: SetElement, writes: readonly W[]): number {
   const known = new Map<number, number>()
   const lengthOf = (write: W): number => {

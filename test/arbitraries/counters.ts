@@ -93,7 +93,9 @@ function hadRights(write: Write<BoundedOp>, writes: readonly Write<BoundedOp>[])
   return answer
 }
 
-/** The view as the laws compare it: amounts without names, since laws rename replicas and not what edits say of them. */
+/**
+ * The view as the laws compare it: amounts without names, since laws rename replicas and not what edits say of them.
+ */
 function plainRights(value: number, rights: ReadonlyMap<string, number>): unknown {
   const outside = rights.get(outsider) ?? 0
   const inside = [...rights].filter(([id, amount]) => id !== outsider && amount > 0).map(([, amount]) => amount)

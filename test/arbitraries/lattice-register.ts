@@ -1,5 +1,5 @@
-// The lattice register over each lattice. A lattice has no concurrency: its model is the join of all values, written anew
-// from the definition of each lattice.
+// The lattice register over each lattice. A lattice has no concurrency: its model is the join of all values, written
+// anew from the definition of each lattice.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -78,6 +78,14 @@ export const latticeFixtures = {
     fc.tuple(numeral, subset),
     each(most, union),
   ),
-  lexicographic: latticeFixture(lexicographicLattice(maxLattice, unionLattice<string>()), fc.tuple(numeral, subset), lexicographic(union)), // biome-ignore format: one line
-  record: latticeFixture(recordLattice(maxLattice), fc.dictionary(fc.constantFrom('x', 'y', '__proto__'), fc.nat(3), { maxKeys: 2, noNullPrototype: true }), record(most)), // biome-ignore format: one line
+  lexicographic: latticeFixture(
+    lexicographicLattice(maxLattice, unionLattice<string>()),
+    fc.tuple(numeral, subset),
+    lexicographic(union),
+  ),
+  record: latticeFixture(
+    recordLattice(maxLattice),
+    fc.dictionary(fc.constantFrom('x', 'y', '__proto__'), fc.nat(3), { maxKeys: 2, noNullPrototype: true }),
+    record(most),
+  ),
 }

@@ -52,8 +52,8 @@ function objectOf(valueAt: (key: string) => unknown): object {
 }
 
 /**
- * The winner of a key: of the writes that no other has seen the one with the largest stamp, then dot. A delete, or a clear,
- * is a write where its author saw the key; `allAct` says that this has been looked at already.
+ * The winner of a key: of the writes that no other has seen the one with the largest stamp, then dot. A delete, or a
+ * clear, is a write where its author saw the key; `allAct` says that this has been looked at already.
  */
 function lwwModel(allAct: boolean): Model<EntryOp> {
   const valueAt = (key: string, writes: Writes): Json | undefined => {

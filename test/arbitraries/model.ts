@@ -15,8 +15,8 @@ export interface Model<Op> {
 }
 
 /**
- * What has become of a type that stands in something from which it was removed as a whole. Most types are what the edits
- * make of them that no removal has seen; sequences also keep the places of what is gone.
+ * What has become of a type that stands in something from which it was removed as a whole. Most types are what the
+ * edits make of them that no removal has seen; sequences also keep the places of what is gone.
  */
 export interface Past<Op> {
   /** All edits, those included that a removal has seen. */

@@ -1,5 +1,6 @@
-// Movable lists of plain values and of any child. The oracle: slots in naive Fugue order, and each element at the slot of its
-// latest move, if no deletion has seen its insertion or a move has not been seen... computed from all edits and who saw which.
+// Movable lists of plain values and of any child. The oracle: slots in naive Fugue order, and each element at the slot
+// of its latest move, if no deletion has seen its insertion or a move has not been seen... computed from all edits and
+// who saw which.
 
 import fc, { type Arbitrary } from 'fast-check'
 import { type AnyCausalCrdt, type Edit, type Json, type MovableList, type MovableListOf, movableList } from 'meldkit'

@@ -85,7 +85,9 @@ function mapModel<ChildOp>(child: Model<ChildOp>): Model<MapOp<ChildOp>> {
   // What an edit did follows from what its author had seen, so it is the same for everybody who looks; by `saw`, which
   // belongs to one edit.
   const acted = once((write: W, writes, past?: P) => model.acts(write.op, ...before(write, writes, past)))
-  /** Whether an edit made its key present: a creation, or the first edit with an effect while the key had no creation. */
+  /**
+   * Whether an edit made its key present: a creation, or the first edit with an effect while the key had no creation.
+   */
   const created = once((write: W, writes, past?: P) => {
     const { op } = write
     if (op.kind === 'create') return true
@@ -125,7 +127,10 @@ function mapModel<ChildOp>(child: Model<ChildOp>): Model<MapOp<ChildOp>> {
   return model
 }
 
-/** What stood for the author of an edit: also what a removal of the whole, which the author had not seen, has taken since. */
+/**
+ * What stood for the author of an edit: also what a removal of the whole, which the author had not seen, has taken
+ * since.
+ */
 function before<Op>(write: Write<Op>, writes: readonly Write<Op>[], past?: Past<Op>) {
   const then = pastSeenBy(write, past)
   const standing = then === undefined ? seenBy(write, writes) : unseenBy(then.removals, then.writes)

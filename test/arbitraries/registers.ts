@@ -60,7 +60,11 @@ export const mvFixture: Fixture<MvRegister<Json>, WriteOp> = fixture({
 })
 
 const max: Model<WriteOp> = {
-  value: writes => acting(max, writes).reduce<number | undefined>((most, { op }) => (most === undefined || op > most ? op : most), undefined), // biome-ignore format: one line
+  value: writes =>
+    acting(max, writes).reduce<number | undefined>(
+      (most, { op }) => (most === undefined || op > most ? op : most),
+      undefined,
+    ),
   acts(op, seen) {
     const most = max.value(seen) as number | undefined
     return most === undefined || op > most

@@ -1,4 +1,5 @@
-// Trees: edits that name nodes by where they show, and a model on top of the naive tree and of the model of what nodes hold.
+// Trees: edits that name nodes by where they show, and a model on top of the naive tree and of the model of what nodes
+// hold.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {

@@ -1,4 +1,5 @@
-// The store of examples/next/ in a browser, which takes over the page of a server in StrictMode: effects run twice there.
+// The store of examples/next/ in a browser, which takes over the page of a server in StrictMode: effects run twice
+// there.
 
 import { createElement, StrictMode } from 'react'
 import { hydrateRoot } from 'react-dom/client'

@@ -1,4 +1,5 @@
-// Two tabs on one store: one holds the storage, both work, and when the first is gone the second goes on with what was saved.
+// Two tabs on one store: one holds the storage, both work, and when the first is gone the second goes on with what was
+// saved.
 
 import { addWinsSet, causal, eventual, pnCounter, text } from 'meldkit'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'

@@ -1,4 +1,5 @@
-// Other contexts of this origin, as other tabs are: frames, with channels and locks of their own that end when they are removed.
+// Other contexts of this origin, as other tabs are: frames, with channels and locks of their own that end when they are
+// removed.
 
 /** A frame of this page. */
 export interface Tab {

@@ -106,7 +106,9 @@ describe('against the slow twin', () => {
   )
 })
 
-/** Seven to ten operations whose reads are mostly possible: a read returns one of the values written so far, in time. */
+/**
+ * Seven to ten operations whose reads are mostly possible: a read returns one of the values written so far, in time.
+ */
 function drawLikely(roll: (below: number) => number): string {
   const lines = [[], [], []] as string[][]
   const written: Record<string, number> = { x: 0, y: 0 }

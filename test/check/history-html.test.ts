@@ -79,8 +79,17 @@ describe('the page', () => {
 
   test('hostile names and values stay text', () => {
     const hostile = hostileTexts.map(
-      (text, at): Operation => ({ ...base, process: text, key: text, name: text, input: text, output: { [text]: text }, call: at, return: at + 3 }),
-    ) // biome-ignore format: one line
+      (text, at): Operation => ({
+        ...base,
+        process: text,
+        key: text,
+        name: text,
+        input: text,
+        output: { [text]: text },
+        call: at,
+        return: at + 3,
+      }),
+    )
     for (const verdict of [violationOf(hostile), ok(hostile)]) {
       const html = historyHtml(hostile, { ...verdict, guarantee: hostileTexts[0] })
       expect(tagProblems(html)).toEqual([])
@@ -115,13 +124,25 @@ describe('the layout', () => {
 
   test('an order that does not keep to real time has numbers and no pins', () => {
     const bars = historyLayout(history.slice(0, 3), ok([history[2]!, history[0]!])).bars
-    expect(bars.map(({ place, point }) => [place, point])).toEqual([[2, undefined], [0, undefined], [1, undefined]]) // biome-ignore format: one line
+    expect(bars.map(({ place, point }) => [place, point])).toEqual([
+      [2, undefined],
+      [0, undefined],
+      [1, undefined],
+    ])
   })
 
   test('of a long history the illegal part and its surroundings are drawn, and the page says so', () => {
     const long = Array.from({ length: 10_000 }, (_, at): Operation => {
-      return { ...base, process: `p${at % 9}`, key: `k${at % 4}`, name: 'write', input: at, call: at * 10, return: at * 10 + 50 }
-    }) // biome-ignore format: one line
+      return {
+        ...base,
+        process: `p${at % 9}`,
+        key: `k${at % 4}`,
+        name: 'write',
+        input: at,
+        call: at * 10,
+        return: at * 10 + 50,
+      }
+    })
     const html = historyHtml(long, violationOf([long[4000]!, long[4004]!]))
     const document = parse(html)
     expect(document.querySelectorAll('.op').length).toBe(240)

@@ -40,7 +40,16 @@ describe('operations', () => {
         call: -3,
         return: 0.25,
       },
-      { process: 'b', key: '\u2028', name: 'get', outcome: 'unknown', call: 1e-7, seen: { n1: 3 }, dot: ['n1', 3], version: [2, 'n1'] }, // biome-ignore format: one line
+      {
+        process: 'b',
+        key: '\u2028',
+        name: 'get',
+        outcome: 'unknown',
+        call: 1e-7,
+        seen: { n1: 3 },
+        dot: ['n1', 3],
+        version: [2, 'n1'],
+      },
     ]
     expect(parseHistory(historyText(history))).toEqual(history)
     expect(historyText(parseHistory(historyText(history)))).toBe(historyText(history))
@@ -87,8 +96,16 @@ describe('operations', () => {
   test.each([
     ['no JSON', `${line({})}\n{"process":"a"`, 'line 2: expected a JSON object, got "{\\"process\\":\\"a\\"".'],
     ['a list of numbers', '[1]', 'line 1: expected a JSON object, got 1'],
-    ['a fault in an array', `[\n${line({})},\n  ${line({ outcome: 'done' })}\n]`, 'line 3: expected the outcome ok, failed or unknown, got "done"'], // biome-ignore format: one line
-    ['an array that was cut off', `[${line({})},\n${line({})}\n`, 'line 3: expected the end of the array, "]", got "the end of the text"'], // biome-ignore format: one line
+    [
+      'a fault in an array',
+      `[\n${line({})},\n  ${line({ outcome: 'done' })}\n]`,
+      'line 3: expected the outcome ok, failed or unknown, got "done"',
+    ],
+    [
+      'an array that was cut off',
+      `[${line({})},\n${line({})}\n`,
+      'line 3: expected the end of the array, "]", got "the end of the text"',
+    ],
     ['a comma before the end', `${line({}).slice(0, -1)},}`, 'without a trailing comma'],
     ['NaN', line({}).replace('"call":1', '"call":NaN'), 'with null instead of NaN and Infinity'],
     ['a number', '7', 'line 1: expected a JSON object'],
@@ -113,7 +130,11 @@ describe('operations', () => {
     ['half a dot', line({ dot: ['a'] }), '[replica, counter] as dot'],
     ['a dot turned round', line({ dot: [1, 'a'] }), '[replica, counter] as dot'],
     ['a version turned round', line({ version: ['a', 1] }), '[counter, writer] as version'],
-    ['an event among operations', `${line({})}\n{"type":"invoke","process":"a","name":"read"}`, 'line 2: expected the outcome ok, failed or unknown, got undefined'], // biome-ignore format: one line
+    [
+      'an event among operations',
+      `${line({})}\n{"type":"invoke","process":"a","name":"read"}`,
+      'line 2: expected the outcome ok, failed or unknown, got undefined',
+    ],
   ])('are refused: %s', (_, text, message) => {
     expect(refusal(() => parseHistory(text))).toContain(message)
   })
@@ -146,7 +167,19 @@ describe('events', () => {
       {"type":"invoke","process":"a","name":"add and get","input":null,"time":5}
       {"type":"ok","process":"a","output":null,"seen":{"n1":1},"dot":["n1",1],"version":[1,"n1"],"time":5}`
     expect(parseHistory(text)).toEqual([
-      { process: 'a', key: '', name: 'add and get', input: null, output: null, outcome: 'ok', call: 5, return: 5, seen: { n1: 1 }, dot: ['n1', 1], version: [1, 'n1'] }, // biome-ignore format: one line
+      {
+        process: 'a',
+        key: '',
+        name: 'add and get',
+        input: null,
+        output: null,
+        outcome: 'ok',
+        call: 5,
+        return: 5,
+        seen: { n1: 1 },
+        dot: ['n1', 1],
+        version: [1, 'n1'],
+      },
     ])
   })
 
@@ -167,7 +200,11 @@ describe('events', () => {
 
   const invoke = '{"type":"invoke","process":"a","name":"read"}'
   test.each([
-    ['a type that is none', '{"type":"invoked","process":"a","name":"read"}', 'line 1: expected the type invoke, ok, fail or info, got "invoked"'], // biome-ignore format: one line
+    [
+      'a type that is none',
+      '{"type":"invoked","process":"a","name":"read"}',
+      'line 1: expected the type invoke, ok, fail or info, got "invoked"',
+    ],
     ['a type called __proto__', '{"type":"__proto__","process":"a"}', 'got "__proto__"'],
     ['a type called toString', '{"type":"toString","process":"a"}', 'got "toString"'],
     ['an answer without a call', '{"type":"ok","process":"a"}', 'an earlier invoke by this process'],
@@ -176,12 +213,24 @@ describe('events', () => {
       `${invoke}\n${invoke}`,
       'line 2: expected the outcome of the previous call of this process',
     ],
-    ['a call after nobody knew', `${invoke}\n{"type":"info","process":"a"}\n${invoke}`, 'line 3: expected another process, as this one had an info on line 2, got "a"'], // biome-ignore format: one line
+    [
+      'a call after nobody knew',
+      `${invoke}\n{"type":"info","process":"a"}\n${invoke}`,
+      'line 3: expected another process, as this one had an info on line 2, got "a"',
+    ],
     ['a process that is none', '{"type":"invoke","process":1.5,"name":"read"}', 'a string or an integer as process'],
     ['no name', '{"type":"invoke","process":"a"}', 'a string as name or f'],
     ['a time where there was none', `${invoke}\n{"type":"ok","process":"a","time":3}`, 'line 2: expected no time'],
-    ['no time where there was one', '{"type":"invoke","process":"a","name":"read","time":1}\n{"type":"ok","process":"a"}', 'line 2: expected a number'], // biome-ignore format: one line
-    ['an end before the call', '{"type":"invoke","process":"a","name":"read","time":4}\n{"type":"ok","process":"a","time":3}', 'a time of 4 or later'], // biome-ignore format: one line
+    [
+      'no time where there was one',
+      '{"type":"invoke","process":"a","name":"read","time":1}\n{"type":"ok","process":"a"}',
+      'line 2: expected a number',
+    ],
+    [
+      'an end before the call',
+      '{"type":"invoke","process":"a","name":"read","time":4}\n{"type":"ok","process":"a","time":3}',
+      'a time of 4 or later',
+    ],
     ['an operation among events', `${invoke}\n${line({ process: 'b' })}`, 'line 2: expected the type'],
   ])('are refused: %s', (_, text, message) => {
     expect(refusal(() => parseHistory(text))).toContain(message)

@@ -1,4 +1,5 @@
-// What must not matter does not: names, the clock's zero, other keys, more time. And a stronger guarantee implies a weaker one.
+// What must not matter does not: names, the clock's zero, other keys, more time. And a stronger guarantee implies a
+// weaker one.
 
 import {
   checkLinearizable,

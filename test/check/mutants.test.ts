@@ -1,5 +1,5 @@
-// The mistakes that people made in checkers are noticed: a checker that makes one disagrees with trying every order, or is
-// far slower.
+// The mistakes that people made in checkers are noticed: a checker that makes one disagrees with trying every order, or
+// is far slower.
 
 import { checkLinearizable, illegal, type Model, queueModel, registerModel } from 'meldkit/check'
 import { expect, test } from 'vitest'

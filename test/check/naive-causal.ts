@@ -1,5 +1,5 @@
-// The patterns of Bouajjani and others as the paper defines them, with relations as matrices and for every operation: the
-// slow twin of the checker. Its rules can be broken one by one, which gives the mutants.
+// The patterns of Bouajjani and others as the paper defines them, with relations as matrices and for every operation:
+// the slow twin of the checker. Its rules can be broken one by one, which gives the mutants.
 
 import type { CausalLevel, CausalPattern, Operation } from 'meldkit/check'
 

@@ -1,5 +1,5 @@
-// The four session guarantees by their definitions, slowly: from vectors pair by pair, from versions by trying what each
-// replica may have held. The rules of the first can be broken one by one, which gives the mutants.
+// The four session guarantees by their definitions, slowly: from vectors pair by pair, from versions by trying what
+// each replica may have held. The rules of the first can be broken one by one, which gives the mutants.
 
 import type { Operation, SessionGuarantee } from 'meldkit/check'
 

@@ -1,9 +1,12 @@
-// Causal consistency as it is defined: there is a causal order, any partial order that contains the order of each process,
-// such that each answer can be explained. All orders of five operations are tried: 4,231 of them, each with its linear extensions.
+// Causal consistency as it is defined: there is a causal order, any partial order that contains the order of each
+// process, such that each answer can be explained. All orders of five operations are tried: 4,231 of them, each with
+// its linear extensions.
 
 import type { CausalLevel, Operation } from 'meldkit/check'
 
-/** A strict partial order: for each element the set of those before it, as bits; and all ways to line up the elements. */
+/**
+ * A strict partial order: for each element the set of those before it, as bits; and all ways to line up the elements.
+ */
 export interface Poset {
   readonly before: readonly number[]
   readonly lines: readonly (readonly number[])[]

@@ -38,7 +38,10 @@ function expectFound(scenario: AnyScenario, anomalies: readonly string[]): void 
   expect(anomalies).toContain(verdict?.kind === 'violation' ? verdict.anomaly : verdict?.kind)
 }
 
-/** The mistakes with a register on a majority that show within some hundreds of schedules, and those that need thousands. */
+/**
+ * The mistakes with a register on a majority that show within some hundreds of schedules, and those that need
+ * thousands.
+ */
 const abdBugs: readonly AbdBug[] = [
   'stores without comparing tags',
   'a quorum of one too few',
@@ -85,7 +88,8 @@ describe('a register on a majority', () => {
 describe('a cache before a value', () => {
   const lagMaxUs = fetchedMs * 1000
   const stale = (bug?: CacheBug) => checked(cacheScenario(false, bug), history => checkTimeStaleness(history, lagMaxUs))
-  const expiring = (bug?: CacheBug) => checked(cacheScenario(true, bug), history => checkWeak(history, { expiresAfter: lastsMs * 1000 })) // biome-ignore format: one line
+  const expiring = (bug?: CacheBug) =>
+    checked(cacheScenario(true, bug), history => checkWeak(history, { expiresAfter: lastsMs * 1000 }))
 
   test('is as stale as it was said at most, and more than not at all', () => {
     expectRight(stale())
@@ -160,7 +164,8 @@ describe('notes that nodes send each other', () => {
   )
 
   test('are in each later read of a node alone, unless it acknowledges before it persists', () => {
-    const alone = (bug?: NotesBug) => checked(notesScenario(1, bug), history => checkAcknowledged(history, [], { inReads: true })) // biome-ignore format: one line
+    const alone = (bug?: NotesBug) =>
+      checked(notesScenario(1, bug), history => checkAcknowledged(history, [], { inReads: true }))
     expectRight(alone())
     expectFound(alone('acknowledges before it is persisted'), ['acknowledged update not read'])
   })

@@ -23,7 +23,9 @@ import { mustEqual, randomHistory, runs } from './support/register-histories'
 const options = { initial: 0 }
 const some = runs / 3
 
-/** `w1 0-10` writes 1, `r1 2-3` reads it; each line a process of its own, `?` for an unknown outcome, `!` for a failure. */
+/**
+ * `w1 0-10` writes 1, `r1 2-3` reads it; each line a process of its own, `?` for an unknown outcome, `!` for a failure.
+ */
 function told(...lines: readonly string[]): History {
   return lines.map((line, at) => {
     const [, what, value, call, end] = /^([rw])(\w+) (\d+)-(\d+|[?!])$/.exec(line)!

@@ -1,5 +1,5 @@
-// Small histories of registers: from text as papers write them, and at random. `|` separates processes, `wx1` writes 1 to
-// x, `rx1` reads it, `rx0` reads nothing. Processes take turns, so that times say little.
+// Small histories of registers: from text as papers write them, and at random. `|` separates processes, `wx1` writes 1
+// to x, `rx1` reads it, `rx0` reads nothing. Processes take turns, so that times say little.
 
 import { type Random, randomFrom, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'

@@ -118,7 +118,12 @@ describe('the smallest illegal part', () => {
   test('of a sequential violation leaves out other keys, values and reads', () => {
     const on = (key: string, operation: Operation) => ({ ...operation, key })
     const part = [write('alice', 1, 0, 1), write('alice', 2, 2, 3), read('bob', 2, 0, 1), read('bob', 1, 2, 3)]
-    const others = [write('alice', 9, 4, 5), read('bob', 9, 4, 5), on('y', write('carol', 1, 0, 1)), on('y', read('carol', 1, 3, 4))] // biome-ignore format: one line
+    const others = [
+      write('alice', 9, 4, 5),
+      read('bob', 9, 4, 5),
+      on('y', write('carol', 1, 0, 1)),
+      on('y', read('carol', 1, 3, 4)),
+    ]
     const verdict = checkSequential(registerModel(0), [...part, ...others])
     expect(verdict.kind === 'violation' && new Set(verdict.operations)).toEqual(new Set(part))
     expect(verdict.kind === 'violation' && verdict.explanation).toContain('"bob: read x → 1 (2 to 3)"')
@@ -135,7 +140,15 @@ describe('sequential consistency', () => {
         .map((word, i): Operation => {
           const value = { [word[0] === 'w' ? 'input' : 'output']: Number(word[2]) }
           const name = word[0] === 'w' ? 'write' : 'read'
-          return { process: `p${p}`, key: word[1] as string, name, ...value, outcome: 'ok', call: 2 * i, return: 2 * i + 1 } // biome-ignore format: one line
+          return {
+            process: `p${p}`,
+            key: word[1] as string,
+            name,
+            ...value,
+            outcome: 'ok',
+            call: 2 * i,
+            return: 2 * i + 1,
+          }
         }),
     )
 
@@ -187,7 +200,13 @@ describe('staleness in versions', () => {
 })
 
 test('of two equal writes the one that ends first may come first', () => {
-  const history = [write('alice', 1, 0, 100), write('bob', 1, 1, 10), write('carol', 2, 20, 30), read('dave', 2, 31, 32), read('dave', 1, 40, 50)] // biome-ignore format: one line
+  const history = [
+    write('alice', 1, 0, 100),
+    write('bob', 1, 1, 10),
+    write('carol', 2, 20, 30),
+    read('dave', 2, 31, 32),
+    read('dave', 1, 40, 50),
+  ]
   expect(checkLinearizable(registerModel(0), history).kind).toBe('ok')
 })
 
@@ -217,7 +236,11 @@ describe('giving up', () => {
 test('objects can be told apart by more than the key', () => {
   // Accounts under one key, told apart by a field of the input.
   const registers = registerModel(0)
-  const fields = { ...registers, step: (value: unknown, one: Operation) => registers.step(value, { ...one, input: (one.input as { value: number }).value }) } // biome-ignore format: one line
+  const fields = {
+    ...registers,
+    step: (value: unknown, one: Operation) =>
+      registers.step(value, { ...one, input: (one.input as { value: number }).value }),
+  }
   const on = (field: string, one: Operation) => ({ ...one, input: { field, value: one.input } })
   const history = [on('a', write('alice', 1, 0, 1)), on('b', read('bob', 0, 2, 3)), on('a', read('bob', 1, 4, 5))]
   const partition = (one: Operation) => (one.input as { field: string }).field

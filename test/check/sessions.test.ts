@@ -15,7 +15,9 @@ import { dice, seed, times } from './registers'
 
 type Roll = (below: number) => number
 
-/** Four to six operations of one or two sessions on two replicas, with vectors drawn at random, near to what could be. */
+/**
+ * Four to six operations of one or two sessions on two replicas, with vectors drawn at random, near to what could be.
+ */
 function drawVectors(roll: Roll): Operation[] {
   const taken: Record<string, number> = { a: 0, b: 0 }
   return Array.from({ length: 4 + roll(3) }, (_, at) => {
@@ -36,7 +38,9 @@ function drawVectors(roll: Roll): Operation[] {
   })
 }
 
-/** The same with versions: each key's writes have different ones, in any order; reads are of any of them, or of nothing. */
+/**
+ * The same with versions: each key's writes have different ones, in any order; reads are of any of them, or of nothing.
+ */
 function drawVersions(roll: Roll): Operation[] {
   const length = 4 + roll(3)
   const versions: Record<string, number[]> = { x: [], y: [] }

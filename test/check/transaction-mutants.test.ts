@@ -8,7 +8,9 @@ import { mustEqual } from './support/register-histories'
 import { smallHistory } from './support/transaction-database'
 import { hasLevel } from './support/transaction-oracles'
 
-/** How many histories are tried without a mistake, and how many at most until one is noticed: some show in few of them. */
+/**
+ * How many histories are tried without a mistake, and how many at most until one is noticed: some show in few of them.
+ */
 const [count, countMax] = [1_500, 20_000]
 
 interface Judged {
@@ -29,8 +31,8 @@ function judgedAt(at: number): Judged {
 }
 
 /**
- * Whether the plain check with this mistake judges the history wrongly at some level. Of snapshots only accusations count: without any
- * mistake it misses some that append what nobody reads.
+ * Whether the plain check with this mistake judges the history wrongly at some level. Of snapshots only accusations
+ * count: without any mistake it misses some that append what nobody reads.
  */
 function isWrong({ history, has }: Judged, mistake: Mistake | undefined): boolean {
   return isolationLevels.some(level => {

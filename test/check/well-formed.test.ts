@@ -34,7 +34,10 @@ test.each([
 test.each([
   ['an operation that takes no time', [{ return: 1 }, { process: 'b' }]],
   ['operations in any order', [{ call: 5, return: 6 }, {}]],
-  ['an unknown operation at the end of its process, whatever its return says', [{}, { call: 3, return: 0, outcome: 'unknown' }]], // biome-ignore format: one line
+  [
+    'an unknown operation at the end of its process, whatever its return says',
+    [{}, { call: 3, return: 0, outcome: 'unknown' }],
+  ],
   ['negative times and fractions', [{ call: -1.5, return: -1 }]],
 ])('%s is a history', (_, changes) => {
   expect(refusal(...changes)).toBeUndefined()

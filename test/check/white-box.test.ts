@@ -19,13 +19,25 @@ describe('convergence', () => {
       const kind = verdict.kind === 'violation' ? verdict.anomaly : verdict.kind
       found.set(kind, (found.get(kind) ?? 0) + 1)
       if (verdict.kind !== 'violation') continue
-      const part = verdict.operations.map(({ process: replica, seen, output, call }) => ({ replica, seen: seen!, bytes: output as string, at: call })) // biome-ignore format: one line
+      const part = verdict.operations.map(({ process: replica, seen, output, call }) => ({
+        replica,
+        seen: seen!,
+        bytes: output as string,
+        at: call,
+      }))
       mustEqual(part.length === 2 && converges(part), false, part)
     }
-    expect(Math.min(...['ok', 'seen shrank', 'same dots, other bytes'].map(kind => found.get(kind) ?? 0))).toBeGreaterThan(runs / 30) // biome-ignore format: one line
+    expect(
+      Math.min(...['ok', 'seen shrank', 'same dots, other bytes'].map(kind => found.get(kind) ?? 0)),
+    ).toBeGreaterThan(runs / 30)
   })
 
-  const at = (replica: string, seen: Observation['seen'], bytes: Observation['bytes'], when: number): Observation => ({ replica, seen, bytes, at: when }) // biome-ignore format: one line
+  const at = (replica: string, seen: Observation['seen'], bytes: Observation['bytes'], when: number): Observation => ({
+    replica,
+    seen,
+    bytes,
+    at: when,
+  })
 
   test('texts stand for dots and horizon, and are compared as they are', () => {
     expect(checkConvergence([at('n1', 'a', 'x', 1), at('n2', 'a', 'x', 2), at('n1', 'b', 'y', 3)]).kind).toBe('ok')

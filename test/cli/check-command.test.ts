@@ -148,7 +148,15 @@ describe('one history', () => {
   test('is undecided, code 3, when the steps are spent', async () => {
     const many = Array.from({ length: 12 }, (_, i) => [
       JSON.stringify({ process: `w${i}`, key: 'x', name: 'write', input: i, outcome: 'ok', call: 0, return: 99 }),
-      JSON.stringify({ process: `r${i}`, key: 'x', name: 'read', output: i, outcome: 'ok', call: 100 + 2 * i, return: 101 + 2 * i }), // biome-ignore format: one line
+      JSON.stringify({
+        process: `r${i}`,
+        key: 'x',
+        name: 'read',
+        output: i,
+        outcome: 'ok',
+        call: 100 + 2 * i,
+        return: 101 + 2 * i,
+      }),
     ])
     const { code, out } = await meldkit('check many --steps 50', { many: lines(...many.flat()) })
     expect(code).toBe(3)

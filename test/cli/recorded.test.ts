@@ -1,5 +1,5 @@
-// The recorded histories with known verdicts, as files for the command: its parsers and its exit codes against the verdicts of
-// others.
+// The recorded histories with known verdicts, as files for the command: its parsers and its exit codes against the
+// verdicts of others.
 
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'

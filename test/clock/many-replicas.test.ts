@@ -1,5 +1,6 @@
 /**
- * Replica maps of many writers: the same answers as a `Map`, the same references as of few, and little work for little news.
+ * Replica maps of many writers: the same answers as a `Map`, the same references as of few, and little work for little
+ * news.
  */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
-// Bytes as values: copied where they enter, one form for equal content in bytes and in JSON, and never taken for anything else.
+// Bytes as values: copied where they enter, one form for equal content in bytes and in JSON, and never taken for
+// anything else.
 
 import fc from 'fast-check'
 import {

@@ -1,5 +1,5 @@
-// Every truncation and every single-bit flip of every golden encoding: a DecodeError, or a value that encodes to exactly
-// the bytes it came from. With the checksum as it is and made right after the damage, so that it hides nothing.
+// Every truncation and every single-bit flip of every golden encoding: a DecodeError, or a value that encodes to
+// exactly the bytes it came from. With the checksum as it is and made right after the damage, so that it hides nothing.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decode } from '../../src/index'

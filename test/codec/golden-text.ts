@@ -1,4 +1,5 @@
-// Texts for the golden encodings, made by hand: what scripted histories seldom come to, and what is long enough to be packed.
+// Texts for the golden encodings, made by hand: what scripted histories seldom come to, and what is long enough to be
+// packed.
 
 import {
   change,
@@ -23,7 +24,9 @@ type Version = Replica<typeof Text>
 const edited = (from: Version, recipe: (edit: TextEdit) => void) => change(Text, from, recipe)
 const both = (a: Version, b: Delta<typeof Text>): Version => merge(Text, a, b)
 
-/** Two writers who type and delete at one place without meeting, some times over: runs hang where nobody would guess. */
+/**
+ * Two writers who type and delete at one place without meeting, some times over: runs hang where nobody would guess.
+ */
 function concurrent(): readonly Delta<typeof Text>[] {
   let [alice] = edited(replica(Text, 'alice'), edit => edit.insert(0, 'a letter to all who come'))
   let bob = both(replica(Text, 'bob'), alice)

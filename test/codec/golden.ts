@@ -235,7 +235,10 @@ export const scripted: Readonly<Record<string, Scripted>> = {
         () => edit.transfer(of(['alice', 'bob#3', '__proto__', 'carol']), below(40)),
       ])(),
   },
-  disableWinsFlag: { type: disableWinsFlag(), edit: (edit, { below }) => (below(3) === 0 ? edit.enable() : edit.disable()) }, // biome-ignore format: one line
+  disableWinsFlag: {
+    type: disableWinsFlag(),
+    edit: (edit, { below }) => (below(3) === 0 ? edit.enable() : edit.disable()),
+  },
   gCounter: { type: gCounter(), edit: (edit, { below }) => edit.increment(below(300)) },
   growOnlySet: { type: growOnlySet(), edit: (edit, { of }) => edit.add(of(elements)) },
   minRegister: { type: minRegister(), edit: (edit, { of }) => edit.lower(of([0, 5, -3, 0.25, -(2 ** 53) + 1, 1e300])) },

@@ -1,5 +1,5 @@
-// Texts by hand, each breaking one rule of the format; and texts of which random numbers are replaced. In JSON, since that
-// shows the columns as they are; both forms are read by the same code.
+// Texts by hand, each breaking one rule of the format; and texts of which random numbers are replaced. In JSON, since
+// that shows the columns as they are; both forms are read by the same code.
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

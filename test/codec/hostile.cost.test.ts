@@ -1,5 +1,5 @@
-// What large hostile messages cost: each is made to be slow or to unfold, and must be answered in steps and memory that are
-// bounded by its size.
+// What large hostile messages cost: each is made to be slow or to unfold, and must be answered in steps and memory that
+// are bounded by its size.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

@@ -1,4 +1,5 @@
-// Random damage that knows the format: bytes cut out, doubled, moved and overwritten in valid messages, checksum made right.
+// Random damage that knows the format: bytes cut out, doubled, moved and overwritten in valid messages, checksum made
+// right.
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
-// One reader for many messages: each is read as if by a reader of its own, also within another and after one that was refused.
+// One reader for many messages: each is read as if by a reader of its own, also within another and after one that was
+// refused.
 
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -5,7 +5,9 @@ import { type AnyChamp, bitAt, champEntries, dataLength, popcount } from '../../
 import { hashKey, type Scalar } from '../../src/core/collections/key'
 
 const prime = 0x01000193
-/** The state of FNV-1a before the first unit of a text: the avalanche at its end is a bijection, so it can be undone. */
+/**
+ * The state of FNV-1a before the first unit of a text: the avalanche at its end is a bijection, so it can be undone.
+ */
 const seedOf = (round: number) => {
   const c = hashKey('', round)
   const b = Math.imul(c ^ (c >>> 16), 0x7ed1b41d)

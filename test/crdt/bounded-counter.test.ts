@@ -127,7 +127,10 @@ describe('the bound', () => {
           expect(result).toEqual({ kind: 'ok' })
           return next
         })
-        const all = [...spent, ...deltas, ...deltas].reduce<Delta<BoundedCounter>>((sum, part) => merge(Stock, sum, part), spent[0]!) // biome-ignore format: one line
+        const all = [...spent, ...deltas, ...deltas].reduce<Delta<BoundedCounter>>(
+          (sum, part) => merge(Stock, sum, part),
+          spent[0]!,
+        )
         keepsBound(all)
         // What is left was on its way to replicas that had not heard of it.
         const heard = spent.map(node => merge(Stock, node, all))

@@ -30,7 +30,8 @@ const dropCleared = (state: CounterState, stable: CausalContext): CounterState =
 
 test('a cleared row stays, since its writer may count on from it without having seen the removal', () => {
   expect(Unread.compact(reset.state, horizon)).toBe(reset.state)
-  // The phone has not heard of the reset: its next row goes on from 5, and only the baseline tells how much of it is gone.
+  // The phone has not heard of the reset: its next row goes on from 5, and only the baseline tells how much of it is
+  // gone.
   const [seven] = change(Unread, five, unread => unread.increment(2))
   expect(view(Unread, merge(Unread, reset, seven))).toBe(2)
   const pruned = { ...reset, state: dropCleared(reset.state, horizon) }

@@ -1,4 +1,5 @@
-// Records to which later programs add fields: both programs read each other, and what one of them cannot is refused by name.
+// Records to which later programs add fields: both programs read each other, and what one of them cannot is refused by
+// name.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import {

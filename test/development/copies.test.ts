@@ -1,4 +1,5 @@
-// A program may load Meldkit in several copies: as ES modules and as CommonJS, or in two bundles. Each copy here is a bundle of its own.
+// A program may load Meldkit in several copies: as ES modules and as CommonJS, or in two bundles. Each copy here is a
+// bundle of its own.
 
 import { build } from 'esbuild'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'

@@ -136,7 +136,9 @@ function blocks(depth: number, container: string): fc.Arbitrary<Block> {
 /** Top-level blocks with hostile text, and with content that some formats cannot express. */
 export const storedBlocks = fc.array(blocks(2, 'callout'), { minLength: 1, maxLength: 4 })
 
-/** The same without unknown blocks. Those are kept, so they can cut a new list in two, or stand in for a new paragraph. */
+/**
+ * The same without unknown blocks. Those are kept, so they can cut a new list in two, or stand in for a new paragraph.
+ */
 export const knownBlocks = fc.array(blocks(2, 'blockquote'), { minLength: 1, maxLength: 4 })
 
 export const contentOf = (trees: readonly Block[]): Content =>

@@ -1,7 +1,9 @@
-// `npm run bench:editors [name…] [-- --keys 200 --kb 100,1000]`: milliseconds per keystroke in Chromium, for each driver.
+// `npm run bench:editors [name…] [-- --keys 200 --kb 100,1000]`: milliseconds per keystroke in Chromium, for each
+// driver.
 //
-// Both figures are CPU time of the page's main thread, from a trace. "Script" is all code outside of animation frames: the editor, the binding
-// and the store, with its calls to IndexedDB and the socket. "All" adds frames and drawing. Keys go through the editor's API, one per frame.
+// Both figures are CPU time of the page's main thread, from a trace. "Script" is all code outside of animation frames:
+// the editor, the binding and the store, with its calls to IndexedDB and the socket. "All" adds frames and drawing.
+// Keys go through the editor's API, one per frame.
 
 import { readdirSync } from 'node:fs'
 import { parseArgs } from 'node:util'

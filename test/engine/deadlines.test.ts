@@ -1,4 +1,5 @@
-// Every call of an engine whose server is silent ends at its deadline or when the engine closes, and leaves no timer or connection.
+// Every call of an engine whose server is silent ends at its deadline or when the engine closes, and leaves no timer or
+// connection.
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'

@@ -17,7 +17,12 @@ test('who watches is told what there is when revisions go back', async () => {
   const entry = (byte: number, revision: string): EngineEntry => ({ key: 'x', value: Uint8Array.of(byte), revision })
   let state: EtcdState = { revision: 100, entries: [entry(1, '90')] }
   const told: EngineEntry[] = []
-  const end = await watchEtcd(cluster, ['x'], async () => state, each => told.push(each)) // biome-ignore format: one line
+  const end = await watchEtcd(
+    cluster,
+    ['x'],
+    async () => state,
+    each => told.push(each),
+  )
   state = { revision: 5, entries: [entry(2, '4')] }
   await expect.poll(() => told).toEqual([entry(2, '4')])
   state = { revision: 6, entries: [entry(3, '6')] }

@@ -159,7 +159,10 @@ const mutants: readonly Mutant[] = [
   {
     name: 'a timeout that is called a failure',
     caughtBy: 'strong: deadlines hold',
-    strong: engine => ({ ...engine, compareAndSet: async (writes, deadline) => never(await engine.compareAndSet(writes, deadline)) }), // biome-ignore format: one line
+    strong: engine => ({
+      ...engine,
+      compareAndSet: async (writes, deadline) => never(await engine.compareAndSet(writes, deadline)),
+    }),
   },
   {
     name: 'a call that hangs',
@@ -234,7 +237,10 @@ const mutants: readonly Mutant[] = [
   {
     name: 'a message that is told to have failed, and comes',
     caughtBy: 'relay: deadlines hold',
-    relay: engine => ({ ...engine, publish: async (stream, message, deadline) => never(await engine.publish(stream, message, deadline)) }), // biome-ignore format: one line
+    relay: engine => ({
+      ...engine,
+      publish: async (stream, message, deadline) => never(await engine.publish(stream, message, deadline)),
+    }),
   },
   {
     name: 'a follower that takes up with what comes after the cut',

@@ -1,4 +1,5 @@
-// Strong data in a stream of NATS that has lost its end, as when all its servers lost their power: a stream that is only played.
+// Strong data in a stream of NATS that has lost its end, as when all its servers lost their power: a stream that is
+// only played.
 
 import { expect, test } from 'vitest'
 import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
@@ -24,7 +25,10 @@ test('a client that remembers a lost value sees what all others see, once the se
   }
   const client = { manager: { streams }, jetstream: { publish } } as unknown as NatsClient
   let breaks = 0
-  const ask = async (asked: (client: NatsClient, ms: number) => Promise<unknown>) => ({ kind: 'ok', value: await asked(client, 1000) }) // biome-ignore format: one line
+  const ask = async (asked: (client: NatsClient, ms: number) => Promise<unknown>) => ({
+    kind: 'ok',
+    value: await asked(client, 1000),
+  })
   const link = {
     ...{ name: 'x', replicas: 1, bytesMax: () => 1000, read: ask, write: ask, tell() {} },
     breaks: () => breaks,

@@ -1,5 +1,5 @@
-// One copy of a value by the order of a stream: clients of a JetStream that is only played, in which answers take their time, come from
-// servers that are behind, or are lost. Variants with one known fault each are caught.
+// One copy of a value by the order of a stream: clients of a JetStream that is only played, in which answers take their
+// time, come from servers that are behind, or are lost. Variants with one known fault each are caught.
 
 import { casRegisterModel, checkLinearizable, historyRecorder, type Verdict, verdictText } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
@@ -153,7 +153,8 @@ describe('a value in a stream', () => {
     expect(await caughtBy({ counts: async () => true })).toBeDefined()
   })
 
-  // A reader that was between the old value and a mark was told the old one: nothing was left of the one that had replaced it.
+  // A reader that was between the old value and a mark was told the old one: nothing was left of the one that had
+  // replaced it.
   test('is not when a writer removes all before its own write at once', async () => {
     const tidy = async ({ manager }: NatsClient, _: Written, own: Written) => {
       await manager.streams.purge(place.stream, { filter: place.value, seq: own.seq })

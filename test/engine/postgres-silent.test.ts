@@ -3,7 +3,10 @@
 import { type PostgresClient, type PostgresPool, postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { expect, test } from 'vitest'
 
-/** A pool of one connection, which answers nothing; `given` are the connections that it got back, and whether as broken ones. */
+/**
+ * A pool of one connection, which answers nothing; `given` are the connections that it got back, and whether as broken
+ * ones.
+ */
 function silentPool() {
   const given: (boolean | undefined)[] = []
   const client: PostgresClient = {

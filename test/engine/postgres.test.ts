@@ -66,12 +66,17 @@ test('updates of many engines on one key share transactions, and each has its ow
   await Promise.all(engines.map(engine => engine.close()))
 })
 
-// As after a failover to a standby that had not everything: others were faster than who follows, and nobody was told of a gap.
+// As after a failover to a standby that had not everything: others were faster than who follows, and nobody was told of
+// a gap.
 test('who follows a stream is told that others have taken the places of messages that were lost', async () => {
   const relay = postgresRelay(database, { lookMs: 100 })
   const deadline = { deadlineMs: 30_000 }
   const told: string[] = []
-  const listener = { message: (bytes: Uint8Array) => void told.push(`${bytes}`), gap: () => void told.push('gap'), connected() {} } // biome-ignore format: one line
+  const listener = {
+    message: (bytes: Uint8Array) => void told.push(`${bytes}`),
+    gap: () => void told.push('gap'),
+    connected() {},
+  }
   await relay.follow('again', undefined, listener)
   for (const byte of [1, 2, 3]) await relay.publish('again', Uint8Array.of(byte), deadline)
   await expect.poll(() => told).toEqual(['1', '2', '3'])

@@ -1,4 +1,5 @@
-// Addresses of Redis and memcached: the label they get, and the error for those that cannot be used. Nobody listens at port 1.
+// Addresses of Redis and memcached: the label they get, and the error for those that cannot be used. Nobody listens at
+// port 1.
 
 import { Cluster, Redis } from 'ioredis'
 import { memcached } from 'meldkit/engine/memcached'

@@ -1,4 +1,5 @@
-// A Redis server that is only played: a connection dies in silence, as behind a router that has forgotten it, and another would do.
+// A Redis server that is only played: a connection dies in silence, as behind a router that has forgotten it, and
+// another would do.
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

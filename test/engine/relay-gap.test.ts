@@ -1,4 +1,5 @@
-// A message of a store is under way while it is told of a gap: its answer comes when nobody knows any more what the stream holds.
+// A message of a store is under way while it is told of a gap: its answer comes when nobody knows any more what the
+// stream holds.
 
 import { eventual, pnCounter } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'

@@ -76,7 +76,11 @@ test('changes of some moments are one message', async () => {
   for (let n = 0; n < 100; n++) store.likes.change(likes => likes.increment())
   await store.likes.change(likes => likes.increment()).reached('engine')
   const sizes: number[] = []
-  await client.follow('meldkit/stream', undefined, { message: bytes => void (isLayoutPart(decodePart(bytes)) || sizes.push(bytes.length)), gap() {}, connected() {} }) // biome-ignore format: one line
+  await client.follow('meldkit/stream', undefined, {
+    message: bytes => void (isLayoutPart(decodePart(bytes)) || sizes.push(bytes.length)),
+    gap() {},
+    connected() {},
+  })
   await expect.poll(() => sizes.length).toBe(2)
   await closeAll([store])
 })

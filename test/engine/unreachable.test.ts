@@ -10,7 +10,8 @@ const deadline = { deadlineMs: 300 }
 
 describe('without a server', () => {
   test.concurrent.each([
-    // A refused connection ends a call of etcd's client, not the deadline; were that first, the outcome of a write would be unknown.
+    // A refused connection ends a call of etcd's client, not the deadline; were that first, the outcome of a write
+    // would be unknown.
     ['etcd', () => etcd({ hosts: nowhere }), { deadlineMs: 20_000 }],
     ['NATS', () => natsStrong({ servers: nowhere }), deadline],
   ])('%s fails reads and writes, and closes', async (_, make, deadline) => {

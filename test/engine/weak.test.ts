@@ -20,7 +20,12 @@ test.concurrent('stores without peers see each other’s presence, and that one 
   const [a, b] = await Promise.all([openOne(engine, 'a'), openOne(engine, 'b')])
   a.where.change(edit => edit.set(1))
   b.where.change(edit => edit.set(2))
-  await expect.poll(() => [shown(a), shown(b)]).toEqual([{ a: 1, b: 2 }, { a: 1, b: 2 }]) // biome-ignore format: one line
+  await expect
+    .poll(() => [shown(a), shown(b)])
+    .toEqual([
+      { a: 1, b: 2 },
+      { a: 1, b: 2 },
+    ])
   a.song.change(edit => edit.set('la'))
   await expect.poll(() => b.song.value).toBe('la')
   const late = await openOne(engine, 'late')

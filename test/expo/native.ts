@@ -1,5 +1,5 @@
-// Stands in for expo-sqlite, expo-crypto and react-native, which need a device. vitest.config.ts maps their names to this file.
-// The database is real SQLite (sql.js).
+// Stands in for expo-sqlite, expo-crypto and react-native, which need a device. vitest.config.ts maps their names to
+// this file. The database is real SQLite (sql.js).
 
 import { randomFillSync } from 'node:crypto'
 import { createElement, type ReactElement } from 'react'

@@ -18,7 +18,10 @@ if (parsed.kind === 'failed') throw new Error(parsed.fault)
 const { flights } = parsed
 const regionOf = readRegions()
 
-/** Flights of all three months between a few busy airports, so that routes are dropped and flown again; all very late ones. */
+/**
+ * Flights of all three months between a few busy airports, so that routes are dropped and flown again; all very late
+ * ones.
+ */
 const few = new Set(['LAX', 'PHX', 'ORD', 'DFW', 'ATL', 'EWR', 'BOS'])
 const sample = flights
   .filter(({ origin, destination }) => few.has(origin) && few.has(destination))

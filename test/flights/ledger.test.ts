@@ -1,4 +1,5 @@
-// The ledger of gate fees: each payment is made once, whatever the engine does, and the report finds an engine that loses some.
+// The ledger of gate fees: each payment is made once, whatever the engine does, and the report finds an engine that
+// loses some.
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { StrongEngine } from 'meldkit/store'
@@ -40,6 +41,11 @@ test('each payment is made once, though answers are lost', async () => {
 test('an engine that writes whatever the revision is loses payments, and the report says so', async () => {
   const server = memoryEngine()
   const mistaken = mistakes['writes whatever the revision is'] as (engine: StrongEngine) => StrongEngine
-  const { lines, isRight } = ledgerReport(await business(() => mistaken(server.strong()), async () => {})) // biome-ignore format: one line
+  const { lines, isRight } = ledgerReport(
+    await business(
+      () => mistaken(server.strong()),
+      async () => {},
+    ),
+  )
   expect([isRight, lines.join('\n')]).toEqual([false, expect.stringContaining('WRONG')])
 })

@@ -78,7 +78,9 @@ export function lwwText(): Text {
   } as unknown as Text
 }
 
-/** A text as words with the index at which they were written: nothing is lost, and concurrent lines mix word by word. */
+/**
+ * A text as words with the index at which they were written: nothing is lost, and concurrent lines mix word by word.
+ */
 export function numberedText(): Text {
   const words = addWinsSet<string>()
   const digits = 8

@@ -1,4 +1,5 @@
-// What the page of the flights example is made of, without a browser: three stores at work, the words for what they say, and the map.
+// What the page of the flights example is made of, without a browser: three stores at work, the words for what they
+// say, and the map.
 
 import { failed, type Outcome, ok, operationId, unknown } from 'meldkit'
 import { afterEach, describe, expect, test, vi } from 'vitest'

@@ -1,4 +1,5 @@
-// Every guarantee of the flights example is visible in what it prints: in the short run of `npm start`, and in the full run.
+// Every guarantee of the flights example is visible in what it prints: in the short run of `npm start`, and in the full
+// run.
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../examples/flights/airports'

@@ -1,5 +1,5 @@
-// Compiles components with each framework's own compiler. esbuild then bundles them with the framework, because Node alone would load
-// the server builds of Svelte and Solid.
+// Compiles components with each framework's own compiler. esbuild then bundles them with the framework, because Node
+// alone would load the server builds of Svelte and Solid.
 
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -32,7 +32,10 @@ function compile(path: string, side: Side): string {
   return transform(source, { filename: path, generate: isServer ? 'ssr' : 'dom' }).code
 }
 
-/** Bundles `contents` as a module of examples/frameworks/. Returns a function that runs it with `shop` in place of `./shop`. */
+/**
+ * Bundles `contents` as a module of examples/frameworks/. Returns a function that runs it with `shop` in place of
+ * `./shop`.
+ */
 export async function bundle<Exports>(
   contents: string,
   side: Side,

@@ -1,5 +1,6 @@
-// The guarantee matrix: guarantee × kind of fault × checker, each cell with the number of schedules in which the fault took effect and
-// the checker found nothing wrong. What a run gives is kept in matrix.json, from which docs/guarantees/matrix.md is made.
+// The guarantee matrix: guarantee × kind of fault × checker, each cell with the number of schedules in which the fault
+// took effect and the checker found nothing wrong. What a run gives is kept in matrix.json, from which
+// docs/guarantees/matrix.md is made.
 
 import { type Guarantee as DataGuarantee, guarantees } from 'meldkit'
 import type { FaultKind } from 'meldkit/simulate'
@@ -42,8 +43,16 @@ export interface Matrix {
   readonly rows: readonly MatrixRow[]
   readonly outside: readonly Outside[]
   readonly ages: readonly MatrixAge[]
-  /** Data held to the promise of the next stronger guarantee: after how many schedules that was found out, on average. */
-  readonly weaker: readonly { readonly data: string; readonly as: string; readonly checker: string; readonly finds: string; readonly gap: number }[] // biome-ignore format: one line
+  /**
+   * Data held to the promise of the next stronger guarantee: after how many schedules that was found out, on average.
+   */
+  readonly weaker: readonly {
+    readonly data: string
+    readonly as: string
+    readonly checker: string
+    readonly finds: string
+    readonly gap: number
+  }[]
 }
 
 /** What came of one scenario. */
@@ -78,7 +87,9 @@ const isOf = ({ judged }: TriedScenario, guarantee: string, checker: string) =>
 /** The matrix of a run: `tallies` are those of `allScenarios`, `gaps` those of `weaker`. */
 export function matrixOf(tallies: readonly Tally[], gaps: readonly number[]): Matrix {
   const rows = pairs().map(([guarantee, checker]): MatrixRow => {
-    const of = allScenarios.flatMap((about, i) => (isOf(about, guarantee, checker) ? [[about, tallies[i] as Tally] as const] : [])) // biome-ignore format: one line
+    const of = allScenarios.flatMap((about, i) =>
+      isOf(about, guarantee, checker) ? [[about, tallies[i] as Tally] as const] : [],
+    )
     const total = (kind: FaultKind) => of.reduce((sum, [, { faults }]) => sum + (faults[kind] ?? 0), 0)
     return {
       guarantee,
@@ -99,7 +110,9 @@ export function matrixOf(tallies: readonly Tally[], gaps: readonly number[]): Ma
 }
 
 const isOutside = ({ outside }: Matrix, row: Pick<MatrixRow, 'guarantee' | 'checker'>, kind: FaultKind) =>
-  outside.some(({ guarantee, checker, faults }) => guarantee === row.guarantee && checker === row.checker && faults.includes(kind)) // biome-ignore format: one line
+  outside.some(
+    ({ guarantee, checker, faults }) => guarantee === row.guarantee && checker === row.checker && faults.includes(kind),
+  )
 
 /** The cells that are neither full nor outside of what is promised, and those that are both. */
 export function cellsWrong(matrix: Matrix, schedules = Number.POSITIVE_INFINITY): readonly string[] {
@@ -124,9 +137,21 @@ export function namesWrong(matrix: Matrix): readonly string[] {
   const kinds = matrix.rows.flatMap(({ faults }) => Object.keys(faults))
   return [
     ...differ('guarantee', [...new Set(matrix.rows.map(({ guarantee }) => guarantee))], promises),
-    ...differ('checker', rowNames, pairs().map(pair => pair.join(' '))), // biome-ignore format: one line
+    ...differ(
+      'checker',
+      rowNames,
+      pairs().map(pair => pair.join(' ')),
+    ),
     ...differ('fault', [...new Set([...kinds, ...matrix.outside.flatMap(({ faults }) => faults)])], faultNames),
-    ...differ('outside', matrix.outside.map(text => JSON.stringify(text)), outside.map(text => JSON.stringify(text))), // biome-ignore format: one line
-    ...differ('weaker', matrix.weaker.map(({ data, as }) => `${data} as ${as}`), weaker.map(({ data, as }) => `${data} as ${as}`)), // biome-ignore format: one line
+    ...differ(
+      'outside',
+      matrix.outside.map(text => JSON.stringify(text)),
+      outside.map(text => JSON.stringify(text)),
+    ),
+    ...differ(
+      'weaker',
+      matrix.weaker.map(({ data, as }) => `${data} as ${as}`),
+      weaker.map(({ data, as }) => `${data} as ${as}`),
+    ),
   ]
 }

@@ -1,4 +1,5 @@
-// Follows "Adding a guarantee" of CONTRIBUTING.md: the folder highest/ and its table lines. Nothing in src/ knows of it.
+// Follows "Adding a guarantee" of CONTRIBUTING.md: the folder highest/ and its table lines. Nothing in src/ knows of
+// it.
 
 import { runSchedule, type Scenario, scheduleOf, usualFaults } from 'meldkit/simulate'
 import { open } from 'meldkit/store'

@@ -1,4 +1,5 @@
-// The kinds of faults that are outside of what a checker's promise is made for, each with the reason. All others are in the matrix.
+// The kinds of faults that are outside of what a checker's promise is made for, each with the reason. All others are in
+// the matrix.
 
 import { dataLossFaults, type FaultKind } from 'meldkit/simulate'
 

@@ -1,4 +1,5 @@
-// No check is vacuous: what is promised for the data of a guarantee is found to be untrue of those of the next weaker one.
+// No check is vacuous: what is promised for the data of a guarantee is found to be untrue of those of the next weaker
+// one.
 
 import { guarantees } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,5 +1,5 @@
-// Checks that cannot fail say nothing. So the data of each guarantee are held to the promise of the next stronger one, under the same
-// faults and by the same checker, which must find them out.
+// Checks that cannot fail say nothing. So the data of each guarantee are held to the promise of the next stronger one,
+// under the same faults and by the same checker, which must find them out.
 
 import type { Guarantee } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'

@@ -1,5 +1,5 @@
-// Every execution of up to three edits by three replicas (of two in `npm test`), with every order of delivery: no type differs, and each shows
-// what its oracle says.
+// Every execution of up to three edits by three replicas (of two in `npm test`), with every order of delivery: no type
+// differs, and each shows what its oracle says.
 
 import type { AnyCrdt } from 'meldkit'
 import { exhaustive, type Subject } from 'meldkit/laws'

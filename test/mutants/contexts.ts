@@ -76,7 +76,9 @@ export const contextMutants: readonly Mutant[] = [
     'join that sees too much',
     'Each side is taken to have seen one dot more than it has, so a concurrent add is lost.',
     'oracle',
-    broken(setFixture, type => ({ join: (a, b, seenByA, seenByB, owner) => type.join(a, b, widened(seenByA), widened(seenByB), owner) })), // biome-ignore format: one line
+    broken(setFixture, type => ({
+      join: (a, b, seenByA, seenByB, owner) => type.join(a, b, widened(seenByA), widened(seenByB), owner),
+    })),
   ),
   mutant(
     'disable of unseen enables',
@@ -159,5 +161,9 @@ export const contextMutants: readonly Mutant[] = [
 /** A delta of one dot and nothing else. */
 function ghostOf(stamp: number) {
   const from = replica(counterFixture.type, 'ghost')
-  return { ...from, seen: rangeContext('ghost' as typeof from.id, 1, 1), chains: { ids: ['ghost' as typeof from.id], values: [[{ counter: 1, hash: 1, stamp: Math.max(1, stamp) }]] } } // biome-ignore format: one line
+  return {
+    ...from,
+    seen: rangeContext('ghost' as typeof from.id, 1, 1),
+    chains: { ids: ['ghost' as typeof from.id], values: [[{ counter: 1, hash: 1, stamp: Math.max(1, stamp) }]] },
+  }
 }

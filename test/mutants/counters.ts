@@ -75,7 +75,12 @@ export const counterMutants: readonly Mutant[] = [
           decrement(by = 1) {
             const left = type.view(scope.read()).value + 1
             if (by > left) return { kind: 'short', rights: left }
-            const own = getOf(scope.read(), scope.writer) ?? { at: 0, granted: 0, used: 0, given: type.bottom as ReplicaMap<never> } // biome-ignore format: one line
+            const own = getOf(scope.read(), scope.writer) ?? {
+              at: 0,
+              granted: 0,
+              used: 0,
+              given: type.bottom as ReplicaMap<never>,
+            }
             if (by > 0) scope.emit(setOf(type.bottom, scope.writer, { ...own, at: scope.take(), used: own.used + by }))
             return { kind: 'ok' }
           },

@@ -51,13 +51,18 @@ export const joinMutants: readonly Mutant[] = [
     'join that copies',
     'Join gives a copy though nothing is new, so every merge looks like a change.',
     'stable references',
-    broken(flagFixture, type => ({ join: (a, b, seenByA, seenByB, owner) => [...type.join(a, b, seenByA, seenByB, owner)] })), // biome-ignore format: one line
+    broken(flagFixture, type => ({
+      join: (a, b, seenByA, seenByB, owner) => [...type.join(a, b, seenByA, seenByB, owner)],
+    })),
   ),
   mutant(
     'bottom swallows',
     'Joined into bottom everything is bottom, so an empty replica stays empty.',
     'bottom',
-    broken(setFixture, type => ({ join: (a, b, seenByA, seenByB, owner) => (owner === null && a === type.bottom ? a : type.join(a, b, seenByA, seenByB, owner)) })), // biome-ignore format: one line
+    broken(setFixture, type => ({
+      join: (a, b, seenByA, seenByB, owner) =>
+        owner === null && a === type.bottom ? a : type.join(a, b, seenByA, seenByB, owner),
+    })),
   ),
   mutant(
     'join that throws on a conflict',

@@ -1,4 +1,5 @@
-// A mutant is a type, or a verb, with one fault that somebody has made before. The law kit is right when it finds them all.
+// A mutant is a type, or a verb, with one fault that somebody has made before. The law kit is right when it finds them
+// all.
 
 import { type AnyCrdt, type Facets, facetsOf, type State } from 'meldkit'
 import type { AnySubject, Verbs } from 'meldkit/laws'

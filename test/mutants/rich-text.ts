@@ -1,4 +1,5 @@
-// Faults of rich texts: what editors did before marks were operations between letters, and what goes wrong at their ends.
+// Faults of rich texts: what editors did before marks were operations between letters, and what goes wrong at their
+// ends.
 
 import { type AnyCrdt, type RichText, type RichTextEdit, type RichTextState, richText, type Scope, text } from 'meldkit'
 import { richFixture } from '../arbitraries/rich-text'

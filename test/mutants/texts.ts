@@ -1,5 +1,5 @@
-// Faults of texts: of the tree, of what waits, of deletions, of what is sent and of what is dropped. Each is the real type
-// with one of its functions made wrong, by way of what its states are made of.
+// Faults of texts: of the tree, of what waits, of deletions, of what is sent and of what is dropped. Each is the real
+// type with one of its functions made wrong, by way of what its states are made of.
 
 import {
   addRange,
@@ -187,7 +187,9 @@ export const textMutants: readonly Mutant[] = [
     'piece without a parent dropped',
     'What arrives before the letter on which it hangs is thrown away, though its dots count as seen.',
     'complete deltas',
-    joinThen(joined => (spansOf(joined).length === 0 || joined.pending.pieces.length === 0 ? joined : withPieces(joined, []))), // biome-ignore format: one line
+    joinThen(joined =>
+      spansOf(joined).length === 0 || joined.pending.pieces.length === 0 ? joined : withPieces(joined, []),
+    ),
   ),
   mutant(
     'piece without a parent at the end',

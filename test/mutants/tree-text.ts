@@ -1,4 +1,5 @@
-// Naive texts whose letters hang on each other, with the rules of the tree as parameters: Fugue, and what is nearly Fugue.
+// Naive texts whose letters hang on each other, with the rules of the tree as parameters: Fugue, and what is nearly
+// Fugue.
 
 import { type DotFun, dotEntry, dotFunType, liveEntries, type Scope } from 'meldkit'
 import { type TextMutators, wellFormed } from '../sequence/naive-text'

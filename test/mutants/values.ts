@@ -106,7 +106,14 @@ export const valueMutants: readonly Mutant[] = [
         seenByB: CausalContext,
         owner: object | null,
       ) => {
-        const sorted = (state: DotFun<Json>) => type.join(type.bottom, [...state].sort((x, y) => (x.id < y.id ? -1 : x.id > y.id ? 1 : x.counter - y.counter)), emptyContext(), emptyContext(), null) // biome-ignore format: one line
+        const sorted = (state: DotFun<Json>) =>
+          type.join(
+            type.bottom,
+            [...state].sort((x, y) => (x.id < y.id ? -1 : x.id > y.id ? 1 : x.counter - y.counter)),
+            emptyContext(),
+            emptyContext(),
+            null,
+          )
         const joined = type.join(sorted(a), sorted(b), seenByA, seenByB, owner)
         const kept = a.filter(entry => joined.includes(entry))
         return joined.length === a.length && kept.length === a.length

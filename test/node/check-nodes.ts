@@ -1,6 +1,7 @@
-// `npm run check:nodes` and `npm run soak:nodes`: whole nodes under many schedules, on two cores. It ends well only if no schedule
-// shows anything wrong, each cell of the guarantee matrix is full, each rare state was reached, and each known mistake was seen within
-// its budget. With `--write` the matrix goes to test/guarantees/matrix.json, from which the page about it is made.
+// `npm run check:nodes` and `npm run soak:nodes`: whole nodes under many schedules, on two cores. It ends well only if
+// no schedule shows anything wrong, each cell of the guarantee matrix is full, each rare state was reached, and each
+// known mistake was seen within its budget. With `--write` the matrix goes to test/guarantees/matrix.json, from which
+// the page about it is made.
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -87,7 +88,10 @@ async function main(): Promise<void> {
   )
   const sought = searches(values.write ? 3 : 1, values['skip-mutants'])
   const [means, missed] = wrong.length === 0 ? await found(sought, workers) : [[], []]
-  const matrix = matrixOf(tallies, weaker.map((_, i) => means[i] ?? 0)) // biome-ignore format: one line
+  const matrix = matrixOf(
+    tallies,
+    weaker.map((_, i) => means[i] ?? 0),
+  )
   console.log(`\n${matrixText(matrix)}`)
   const all = [
     ...wrong,

@@ -1,4 +1,5 @@
-// The messages of one connection: whatever was said before, each comes out as it went in; and damaged ones are refused or are others.
+// The messages of one connection: whatever was said before, each comes out as it went in; and damaged ones are refused
+// or are others.
 
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -27,13 +28,31 @@ function drawMessage(draw: (below: number) => number): NodeMessage {
     return { to, sync: { kind: 'ack', session, by: other, upTo: draw(300), saved, epoch: saved.ids.length } }
   }
   if (draw(6) === 0)
-    return { to, sync: { kind: 'hello', session, heard: other, seen: emptyContext(), saved: versionVector({}), epoch: 1 } } // biome-ignore format: one line
+    return {
+      to,
+      sync: { kind: 'hello', session, heard: other, seen: emptyContext(), saved: versionVector({}), epoch: 1 },
+    }
   const bytes = bytesOf(draw, draw(12) === 0 ? 1100 : draw(9))
   const brief = { writer: `${['ann', 'bob'][draw(2)]}#2`, bytes: bytesOf(draw, draw(6)) } as unknown as Changes['brief']
-  return { to, sync: { kind: 'changes', session, to: other, from, upTo: from + 1 + draw(3), bytes, isPatient: true, ...(draw(2) === 0 && { brief }) } } // biome-ignore format: one line
+  return {
+    to,
+    sync: {
+      kind: 'changes',
+      session,
+      to: other,
+      from,
+      upTo: from + 1 + draw(3),
+      bytes,
+      isPatient: true,
+      ...(draw(2) === 0 && { brief }),
+    },
+  }
 }
 
-/** What is said: a short change comes without its bytes, and long ones and those to earlier releases without anything new. */
+/**
+ * What is said: a short change comes without its bytes, and long ones and those to earlier releases without anything
+ * new.
+ */
 function said({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, came: NodeMessage): NodeMessage {
   if (sync.kind !== 'changes' || !('sync' in came) || came.sync.kind !== 'changes') return { to, sync }
   const { brief, isPatient, ...plain } = sync

@@ -1,4 +1,5 @@
-// Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then there is silence.
+// Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then
+// there is silence.
 
 import { expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
@@ -28,7 +29,9 @@ test.each(connectionMutants)(
   600_000,
 )
 
-/** A server, which is a member, and clients; of those in `old` no message is short, and they say hello again and again. */
+/**
+ * A server, which is a member, and clients; of those in `old` no message is short, and they say hello again and again.
+ */
 function pair(clients: readonly string[], old: readonly string[] = []) {
   const options = (name: string): NodeOptions => ({
     eventual: Page,
@@ -47,7 +50,9 @@ function pair(clients: readonly string[], old: readonly string[] = []) {
     write(name: string) {
       const recipe = (edit: { readonly likes: { increment(): void } }) => edit.likes.increment()
       const request = { kind: 'change', of: 'eventual', recipe } as const
-      const [reply] = net.happen(name, { kind: 'request', operation: `user/${++asked}`, request, isRetry: false } as never).flatMap(effect => (effect.kind === 'reply' ? [effect.outcome] : [])) // biome-ignore format: one line
+      const [reply] = net
+        .happen(name, { kind: 'request', operation: `user/${++asked}`, request, isRetry: false } as never)
+        .flatMap(effect => (effect.kind === 'reply' ? [effect.outcome] : []))
       return reply?.kind === 'ok' && reply.value.kind === 'changed' ? reply.value.operation : undefined
     },
   }

@@ -1,4 +1,5 @@
-// Peers of releases that cannot read bytes among values: they wait for these, get all else, and never close the connection.
+// Peers of releases that cannot read bytes among values: they wait for these, get all else, and never close the
+// connection.
 
 import { type Edit, type Json, lwwMap, openStruct, operationId, pnCounter, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -36,7 +37,10 @@ test('of weak data they get the slots without bytes', () => {
   })
 })
 
-/** The fields of a store as release 4cafbd4 reads them: it needs a newer program for one that it does not know, and has no bytes. */
+/**
+ * The fields of a store as release 4cafbd4 reads them: it needs a newer program for one that it does not know, and has
+ * no bytes.
+ */
 function earlier<T extends ReturnType<typeof fields>>(type: T): T {
   const read = (reader: Reader) => {
     const key = (previous: Parameters<Reader['key']>[0]) => {

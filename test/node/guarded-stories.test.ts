@@ -12,7 +12,13 @@ import { type Network, network } from './support/pair'
 
 const Board = struct({ tags: addWinsSet<string>() })
 const nobody: ChangeFilter = () => 'No.'
-const options = { eventual: Board, causal: Board, strong: ['stock'], quorum: { motto: quorum(register('')) }, changeFilter: nobody } // biome-ignore format: one line
+const options = {
+  eventual: Board,
+  causal: Board,
+  strong: ['stock'],
+  quorum: { motto: quorum(register('')) },
+  changeFilter: nobody,
+}
 const three = ['ann', 'bob', 'cy']
 
 function started(changeFilter: ChangeFilter = nobody, names: readonly string[] = three): Network {

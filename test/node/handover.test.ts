@@ -8,7 +8,12 @@ import { node } from './support/full-node'
 const Data = openStruct({ items: addWinsSet<number>() })
 const machine = node({ eventual: Data, causal: Data, strong: [] })({ id: 'a' })
 type Records = ReadonlyMap<string, Uint8Array>
-type Happening = NodeEvent<typeof Data, typeof Data> extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+type Happening =
+  NodeEvent<typeof Data, typeof Data> extends infer Event
+    ? Event extends unknown
+      ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
+      : never
+    : never
 
 let random = 0
 /** A node with these records, and a disk that does nothing until it is told. */

@@ -72,7 +72,10 @@ test('changes of others that show are judged by their fields', () => {
     board.notes.insert(0, 'hello')
   })
   const [bob] = change(Board, replica(Board, replicaId('bob', 3), ann), board => board.likes.increment())
-  expect(judged('bob', decode(Board, encode(Board, bob)))).toMatchObject({ writers: ['ann', 'bob'], data: ['likes', 'notes', 'tags'] }) // biome-ignore format: one line
+  expect(judged('bob', decode(Board, encode(Board, bob)))).toMatchObject({
+    writers: ['ann', 'bob'],
+    data: ['likes', 'notes', 'tags'],
+  })
   expect(judged('bob', decode(Board, encode(Board, bob)), merge(Board, empty, ann)).data).toEqual(['likes'])
 })
 

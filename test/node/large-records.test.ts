@@ -1,4 +1,5 @@
-// Limits are for what comes from others: what was taken in once is read again from the disk, however large or deep it is.
+// Limits are for what comes from others: what was taken in once is read again from the disk, however large or deep it
+// is.
 
 import { change, encode, fromJson, type Json, lwwRegister, openStruct, replica, toJson } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,6 +1,18 @@
-// Records that a program cannot read since a newer one wrote them stay for the newer one; those of other types stop the start.
+// Records that a program cannot read since a newer one wrote them stay for the newer one; those of other types stop the
+// start.
 
-import { addWinsSet, causal, eventual, InvariantError, lwwRegister, openStruct, pnCounter, register, strong, view } from 'meldkit' // biome-ignore format: one line
+import {
+  addWinsSet,
+  causal,
+  eventual,
+  InvariantError,
+  lwwRegister,
+  openStruct,
+  pnCounter,
+  register,
+  strong,
+  view,
+} from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { seal } from '../../src/codec/envelope'

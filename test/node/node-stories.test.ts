@@ -276,7 +276,8 @@ describe('members', () => {
       const [{ from, message }] = sent as [(typeof net.sent)[number]]
       const { strong, members } = net.state(from)
       const isSettling = strong.running.some(({ work }) => work.kind === 'settle')
-      // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for the second.
+      // Ann is cut off when it is about to settle the first change, and bob when it is about to carry data over for the
+      // second.
       if (from === 'ann' && isSettling && members.epoch === 2) net.cut.add('ann')
       if (from === 'bob' && message.to === 'strong' && members.epoch === 4) net.cut.add('bob')
       return push(...sent)
@@ -399,7 +400,12 @@ describe('members', () => {
 
 test('one member compacts what all have on disk', () => {
   const net = started()
-  for (const each of ['a', 'b']) net.ask('ann', { kind: 'change', of: 'eventual', recipe: edit => (edit as { title: { set(text: string): void } }).title.set(each) }) // biome-ignore format: one line
+  for (const each of ['a', 'b'])
+    net.ask('ann', {
+      kind: 'change',
+      of: 'eventual',
+      recipe: edit => (edit as { title: { set(text: string): void } }).title.set(each),
+    })
   net.run(120_000)
   const replicas = members.map(name => net.state(name).eventual.sync.replica)
   expect(replicas.every(({ seen }) => JSON.stringify(seen) === JSON.stringify(replicas[0]!.seen))).toBe(true)

@@ -16,7 +16,10 @@ type Compacting = (type: AnyCrdt, nowMs: number) => AnyCrdt
 const dayMs = 86_400_000
 const today = 20_000 * dayMs
 
-/** The server and two clients edit and sync, first long ago and then in the last days. Returns the views with and without compaction. */
+/**
+ * The server and two clients edit and sync, first long ago and then in the last days. Returns the views with and
+ * without compaction.
+ */
 function outcomes(fixture: Fixture, compacting: Compacting, old: readonly Step[], recent: readonly Step[]) {
   const { type } = fixture
   const all: Replica<AnyCrdt>[] = ['server', 'ann', 'bob'].map(name => replica(type, name))

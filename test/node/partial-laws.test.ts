@@ -1,4 +1,5 @@
-// Random histories of servers and clients that lack fields: nobody reads what is hidden, nobody empties it, and all have the rest.
+// Random histories of servers and clients that lack fields: nobody reads what is hidden, nobody empties it, and all
+// have the rest.
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

@@ -12,7 +12,14 @@ import { dice } from './support/reliable-run'
 function story(options: Partial<NodeOptions> = {}, hidden: string[] = []) {
   const net = connections({
     draw: dice(1),
-    options: name => ({ ...pages, strong: [], sync: { isReliable: true }, compactMs: 5000, ...(name !== 'one' && { topology: asClient }), ...options }), // biome-ignore format: one line
+    options: name => ({
+      ...pages,
+      strong: [],
+      sync: { isReliable: true },
+      compactMs: 5000,
+      ...(name !== 'one' && { topology: asClient }),
+      ...options,
+    }),
     hidden: () => [...hidden],
   })
   let asked = 0

@@ -9,7 +9,11 @@ const Tags = struct({ tags: addWinsSet<string>() })
 const options = { eventual: struct({ title: lwwRegister('') }), causal: Tags, strong: [] }
 
 const add = (net: Network, name: string, tag: string) =>
-  net.ask(name, { kind: 'change', of: 'causal', recipe: ((edit: { tags: { add(tag: string): void } }) => edit.tags.add(tag)) as never }) // biome-ignore format: one line
+  net.ask(name, {
+    kind: 'change',
+    of: 'causal',
+    recipe: ((edit: { tags: { add(tag: string): void } }) => edit.tags.add(tag)) as never,
+  })
 
 /** A token of 10 entries has ten times the characters of one, about. */
 const lengthOf = (token: SessionToken) => token.length

@@ -1,4 +1,5 @@
-// Peers without a vote that change one register through members: each has its turn, and many changes are agreed on at once.
+// Peers without a vote that change one register through members: each has its turn, and many changes are agreed on at
+// once.
 
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -20,7 +21,13 @@ const read: NodeRequest = { kind: 'read', key: 'stock' }
 const names = Array.from({ length: 40 }, (_, i) => `client${i}`)
 
 function started(members: readonly string[], clients: readonly string[], changeFilter?: ChangeFilter): Network {
-  const net = network({ eventual: Board, causal: Board, strong: ['stock'], sync: { isReliable: true }, ...(changeFilter && { changeFilter }) }) // biome-ignore format: one line
+  const net = network({
+    eventual: Board,
+    causal: Board,
+    strong: ['stock'],
+    sync: { isReliable: true },
+    ...(changeFilter && { changeFilter }),
+  })
   for (const name of [...members, ...clients]) net.start(name, members)
   for (const name of members) {
     for (const peer of members) if (peer !== name) net.happen(name, { kind: 'connected', peer })
@@ -59,7 +66,9 @@ test('changes of many are agreed on together', () => {
   net.sent.length = 0
   askAll(net, names, 2)
   net.run(1000)
-  const rounds = net.sent.filter(({ from, to, message }) => from === 'ann' && to === 'bob' && message.to === 'strong' && message.kind === 'ask') // biome-ignore format: one line
+  const rounds = net.sent.filter(
+    ({ from, to, message }) => from === 'ann' && to === 'bob' && message.to === 'strong' && message.kind === 'ask',
+  )
   expect(rounds.length).toBeLessThan(names.length)
 })
 
@@ -79,7 +88,11 @@ test('a client that says nothing in its turn does not hold up others for long, n
   for (const name of ['eve', 'kim']) net.ask(name, read)
   const name = { operation: operationId('eve', 9) as OperationId, attempt: 7, call: 1 }
   const ask = { kind: 'prepare', ballot: { counter: 1, proposer: 'eve' } } as const
-  net.happen('ann', { kind: 'message', from: 'eve', message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask } }) // biome-ignore format: one line
+  net.happen('ann', {
+    kind: 'message',
+    from: 'eve',
+    message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },
+  })
   net.ask('kim', add, { id: 'kim' })
   net.run(400)
   expect(net.reply('kim')).toBeUndefined()
@@ -92,7 +105,11 @@ test('a client that says nothing in its turn does not hold up others for long, n
 function askSilently(net: Network, from: string, attempt: number): void {
   const name = { operation: operationId(from, 9) as OperationId, attempt, call: 1 }
   const ask = { kind: 'prepare', ballot: { counter: 1, proposer: from } } as const
-  net.happen('ann', { kind: 'message', from, message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask } }) // biome-ignore format: one line
+  net.happen('ann', {
+    kind: 'message',
+    from,
+    message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },
+  })
 }
 
 test('where turns are short, a silent client has a short one, and then comes after others', () => {
@@ -179,7 +196,11 @@ test('a member judges what a client has made of the state that it was given, wha
   net.run(500)
   const ask = (call: number, ask: StrongAsk) => {
     const name = { operation: operationId('eve', 9) as OperationId, attempt: 7, call }
-    net.happen('bob', { kind: 'message', from: 'eve', message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask } }) // biome-ignore format: one line
+    net.happen('bob', {
+      kind: 'message',
+      from: 'eve',
+      message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },
+    })
     net.run(100)
     return net.sent.findLast(({ to, message }) => to === 'eve' && message.to === 'strong')?.message
   }
@@ -191,7 +212,9 @@ test('a member judges what a client has made of the state that it was given, wha
   const found = ask(3, { kind: 'prepare', ballot }) as unknown as { answer: { value: { rows: [] } } }
   const { rows } = found.answer.value
   told.length = 0
-  expect(ask(4, { kind: 'accept', ballot, value: { ...made, rows: [...rows, row] } })).toMatchObject({ answer: { kind: 'accepted' } }) // biome-ignore format: one line
+  expect(ask(4, { kind: 'accept', ballot, value: { ...made, rows: [...rows, row] } })).toMatchObject({
+    answer: { kind: 'accepted' },
+  })
   expect(told).toEqual([['eve', ['stock']]])
 })
 

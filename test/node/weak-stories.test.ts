@@ -200,7 +200,11 @@ test('all that is live of a datum can be kept elsewhere as bytes, and taken in b
   net.run(200)
   const kept = encodeNews(liveNews(net.state('hub'), net.nowMs(), datum => datum === 'here'))
   const other = star(['cy'])
-  other.tell('hub', { kind: 'request', operation: 'test/2' as never, request: { kind: 'hear', news: decodeNews(kept) } }) // biome-ignore format: one line
+  other.tell('hub', {
+    kind: 'request',
+    operation: 'test/2' as never,
+    request: { kind: 'hear', news: decodeNews(kept) },
+  })
   other.run(50)
   expect(shown(other, 'cy')).toEqual({ ann: 'hi', bob: 'there' })
   expect(shown(other, 'cy', 'spot')).toEqual({})
@@ -416,7 +420,15 @@ describe('a hostile peer', () => {
     datum = 'here',
   ) => {
     const lives = [net.state(from), net.state(to)].map(({ eventual }) => eventual.sync.session)
-    const message: WeakMessage = { to: 'weak', session: lives[0]!, by: lives[1]!, number: ++number, spare: [], need: [], news: [{ datum, slots }] } // biome-ignore format: one line
+    const message: WeakMessage = {
+      to: 'weak',
+      session: lives[0]!,
+      by: lives[1]!,
+      number: ++number,
+      spare: [],
+      need: [],
+      news: [{ datum, slots }],
+    }
     net.tell(to, { kind: 'message', from, message })
   }
   let number = 1_000_000

@@ -13,10 +13,22 @@ import { network } from './support/pair'
 
 const Tags = struct({ tags: addWinsSet<string>() })
 const saved = versionVector({ 'ann#2': 3, 'bob#40': 7 })
-const seen = { ids: saved.ids, values: [[1, 3], [1, 4, 6, 7]] } // biome-ignore format: one line
+const seen = {
+  ids: saved.ids,
+  values: [
+    [1, 3],
+    [1, 4, 6, 7],
+  ],
+}
 const bytes = new Uint8Array([77, 1, 0, 255])
 const name = { operation: operationId('till', 4), attempt: 2 ** 52 - 1, call: 3 }
-const value = { value: { stock: 3, list: bytes }, version: 4, places: 5, dropped: 1, rows: [{ writer: 'till', number: 4, result: { ok: [1, null] }, version: 4, place: 5 }] } // biome-ignore format: one line
+const value = {
+  value: { stock: 3, list: bytes },
+  version: 4,
+  places: 5,
+  dropped: 1,
+  rows: [{ writer: 'till', number: 4, result: { ok: [1, null] }, version: 4, place: 5 }],
+}
 const ballot = { counter: 9, proposer: 'ann 5 1' }
 
 const slot = { writer: 'ann', stamp: 0xbffffffffffff, beat: 7, ageMs: 0, content: { x: 1, y: [null] } }
@@ -29,19 +41,88 @@ const messages: readonly NodeMessage[] = [
   { to: 'causal', sync: { kind: 'hello', session: 2 ** 53 - 1, heard: 8, seen, saved, epoch: 3 } },
   { to: 'eventual', sync: { kind: 'changes', session: 5, to: 6, from: 2, upTo: 9, bytes } },
   { to: 'causal', sync: { kind: 'ack', session: 5, by: 6, upTo: 9, saved, epoch: 2 } },
-  { to: 'eventual', sync: { kind: 'fragment', session: 5, to: 6, upTo: 9, number: 0, isLast: false, head: bytes, bytes } }, // biome-ignore format: one line
-  { to: 'eventual', sync: { kind: 'fragment', session: 5, to: 6, upTo: 9, number: 1, isLast: true, head: undefined, bytes } }, // biome-ignore format: one line
+  {
+    to: 'eventual',
+    sync: { kind: 'fragment', session: 5, to: 6, upTo: 9, number: 0, isLast: false, head: bytes, bytes },
+  },
+  {
+    to: 'eventual',
+    sync: { kind: 'fragment', session: 5, to: 6, upTo: 9, number: 1, isLast: true, head: undefined, bytes },
+  },
   { to: 'eventual', sync: { kind: 'had', session: 5, by: 6, upTo: 9, count: 2 } },
-  { to: 'causal', sync: { kind: 'part', session: 5, to: 6, upTo: 9, number: 0, isLast: true, head: bytes, from: 0, size: 300_000, bytes, whole: undefined } }, // biome-ignore format: one line
-  { to: 'eventual', sync: { kind: 'part', session: 5, to: 6, upTo: 9, number: 3, isLast: false, head: undefined, from: 70, size: 90, bytes, whole: undefined } }, // biome-ignore format: one line
+  {
+    to: 'causal',
+    sync: {
+      kind: 'part',
+      session: 5,
+      to: 6,
+      upTo: 9,
+      number: 0,
+      isLast: true,
+      head: bytes,
+      from: 0,
+      size: 300_000,
+      bytes,
+      whole: undefined,
+    },
+  },
+  {
+    to: 'eventual',
+    sync: {
+      kind: 'part',
+      session: 5,
+      to: 6,
+      upTo: 9,
+      number: 3,
+      isLast: false,
+      head: undefined,
+      from: 70,
+      size: 90,
+      bytes,
+      whole: undefined,
+    },
+  },
   { to: 'eventual', sync: { kind: 'had part', session: 5, by: 6, upTo: 9, number: 3, had: 131_072 } },
   { to: 'causal', sync: { kind: 'ask', session: 5, to: 6, begun: 9, round: 0, bytes } },
   { to: 'causal', sync: { kind: 'answer', session: 5, to: 6, begun: 9, round: 0, head: bytes, bytes } },
-  { to: 'causal', sync: { kind: 'rejected', session: 5, by: 6, seen, again: emptyContext(), data: ['title', 'likes'], reason: 'closed', word: undefined, wallMs: undefined } }, // biome-ignore format: one line
-  { to: 'eventual', sync: { kind: 'rejected', session: 5, by: 6, seen, again: seen, data: [], reason: '', word: 'ann', wallMs: 1_800_000_000_000 } }, // biome-ignore format: one line
+  {
+    to: 'causal',
+    sync: {
+      kind: 'rejected',
+      session: 5,
+      by: 6,
+      seen,
+      again: emptyContext(),
+      data: ['title', 'likes'],
+      reason: 'closed',
+      word: undefined,
+      wallMs: undefined,
+    },
+  },
+  {
+    to: 'eventual',
+    sync: {
+      kind: 'rejected',
+      session: 5,
+      by: 6,
+      seen,
+      again: seen,
+      data: [],
+      reason: '',
+      word: 'ann',
+      wallMs: 1_800_000_000_000,
+    },
+  },
   { to: 'strong', kind: 'ask', epoch: 1, key: 'stock', name, ask: { kind: 'prepare', ballot } },
   { to: 'strong', kind: 'ask', epoch: 1, key: 'stock', name, ask: { kind: 'accept', ballot, value } },
-  { to: 'strong', kind: 'ask', epoch: 1, key: 'stock', name, ask: { kind: 'accept', ballot, value: { ...value, value: undefined }, next: ballot } }, // biome-ignore format: one line
+  {
+    to: 'strong',
+    kind: 'ask',
+    epoch: 1,
+    key: 'stock',
+    name,
+    ask: { kind: 'accept', ballot, value: { ...value, value: undefined }, next: ballot },
+  },
   { to: 'strong', kind: 'answer', name, answer: { kind: 'promised', accepted: ballot, value: undefined } },
   { to: 'strong', kind: 'answer', name, answer: { kind: 'promised', accepted: ballot, value } },
   { to: 'strong', kind: 'answer', name, answer: { kind: 'accepted' } },
@@ -72,7 +153,15 @@ const messages: readonly NodeMessage[] = [
   { to: 'age', kind: 'answer', of: 'eventual', asker: 5, number: 3, epoch: 0, has: emptyContext() },
   weak,
   { ...weak, timings: [{ name: 'where', expireMs: 2000, gatherMs: 50, repeatDelayMs: 166, isRepeated: true }] },
-  { ...weak, spare: ['ann', 'bob'], need: ['cy'], news: [{ datum: 'where', slots: [slot, { ...slot, writer: 'bob', content: undefined }] }, { datum: 'slide', slots: [] }] }, // biome-ignore format: one line
+  {
+    ...weak,
+    spare: ['ann', 'bob'],
+    need: ['cy'],
+    news: [
+      { datum: 'where', slots: [slot, { ...slot, writer: 'bob', content: undefined }] },
+      { datum: 'slide', slots: [] },
+    ],
+  },
 ]
 
 describe('every message', () => {
@@ -110,7 +199,11 @@ test('an acknowledgement takes at most 20 bytes besides its vector', () => {
 })
 
 test('weak data have bytes that stay, and stay small', () => {
-  const message: NodeMessage = { ...weak, session: 5, news: [{ datum: 'where', slots: [{ ...slot, stamp: 1, content: [3, 4] }] }] } // biome-ignore format: one line
+  const message: NodeMessage = {
+    ...weak,
+    session: 5,
+    news: [{ datum: 'where', slots: [{ ...slot, stamp: 1, content: [3, 4] }] }],
+  }
   expect(Buffer.from(encodeMessage(message)).toString('hex')).toBe(
     '0733050601000013018577686572650183616e6e01070007021314',
   )
@@ -143,7 +236,11 @@ test('a record of an acceptor with a flipped bit is refused', () => {
 test('what nodes say to each other is canonical', () => {
   const net = network({ eventual: Tags, causal: Tags, strong: ['stock'] })
   for (const each of ['ann', 'bob', 'cy']) net.start(each, ['ann', 'bob', 'cy'])
-  net.ask('ann', { kind: 'change', of: 'eventual', recipe: edit => (edit as { tags: { add(tag: string): void } }).tags.add('tea') }) // biome-ignore format: one line
+  net.ask('ann', {
+    kind: 'change',
+    of: 'eventual',
+    recipe: edit => (edit as { tags: { add(tag: string): void } }).tags.add('tea'),
+  })
   net.ask('bob', { kind: 'update', key: 'stock', change: () => ({ data: { stock: 1 }, result: null }) })
   net.run(3000)
   expect(net.sent.length).toBeGreaterThan(20)

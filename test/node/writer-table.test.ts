@@ -7,7 +7,8 @@ import { lastShort, type Tables } from '../../src/node/wire/connection-codec'
 import { connectionCodec, encodeMessage, type NodeMessage } from './support/full-node'
 
 const Visits = pnCounter()
-const pair = (tables: Tables) => [tables, undefined].map(each => connectionCodec(true, lastShort(), each)) as [Codec, Codec] // biome-ignore format: one line
+const pair = (tables: Tables) =>
+  [tables, undefined].map(each => connectionCodec(true, lastShort(), each)) as [Codec, Codec]
 type Codec = ReturnType<typeof connectionCodec>
 
 function transfer(ids: readonly string[]) {

@@ -1,4 +1,5 @@
-// Long outboxes: their pages on disk, and their cost in bytes and in calls of a rule. `npm run bench -- outbox` measures the time.
+// Long outboxes: their pages on disk, and their cost in bytes and in calls of a rule. `npm run bench -- outbox`
+// measures the time.
 
 import { eventual, lwwMap, pnCounter } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

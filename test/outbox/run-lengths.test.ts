@@ -4,7 +4,10 @@ import { runLengths } from '../../src/node/outbox/run-lengths'
 
 const Shop = struct({ count: pnCounter(), tags: addWinsSet<string>() })
 
-/** Returns the runs that an authority checks, if every entry counts and those at some positions also add a forbidden tag. */
+/**
+ * Returns the runs that an authority checks, if every entry counts and those at some positions also add a forbidden
+ * tag.
+ */
 function runsFor(count: number, forbidden: readonly number[]): readonly (readonly number[])[] {
   let shop = replica(Shop, 'client')
   const entries = Array.from({ length: count }, (_, at) => {

@@ -13,7 +13,10 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   const versions = { lax: [100, ['bad']], strict: [0, []], partial: [100, []] }
   type Name = keyof typeof versions
 
-  /** Opens unrelated servers, and makes one change that none of them has yet. Clients prefer `first`, where they may write more. */
+  /**
+   * Opens unrelated servers, and makes one change that none of them has yet. Clients prefer `first`, where they may
+   * write more.
+   */
   async function unrelated(w: Story, first: Name = 'lax') {
     const open = async (replica: Name) => {
       const at = w.address()

@@ -47,7 +47,9 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
       addresses,
       stores,
       links,
-      /** Submits the pending changes on a disk to one server, as a client does whose answer from another one was lost. */
+      /**
+       * Submits the pending changes on a disk to one server, as a client does whose answer from another one was lost.
+       */
       submit: (disk: Disk, at: number) =>
         w.open(schema, { name: `fast ${at}`, disk: disk.copy(), peers: [addresses[at]!.line()] }),
       /** Makes a concurrent write. It shows the difference, because its stamp lies between those of the two forms. */

@@ -8,7 +8,9 @@ import type { Peer } from './world/network'
 import type { OpenOptions } from './world/world'
 
 describe.each(variants)('%s', (_, of, schema, hasRoles) => {
-  /** Ann and Eve are offline, and have the lost content. Eve may restore only the total. Bob has removed that content. */
+  /**
+   * Ann and Eve are offline, and have the lost content. Eve may restore only the total. Bob has removed that content.
+   */
   async function withWaitingRemoval(w: Story, field: 'tags' | 'note') {
     const roles: Record<string, true | string[]> = { ann: true, bob: true, eve: ['total'] }
     const authorize = (_: unknown, { credentials }: { credentials?: unknown }) => ({

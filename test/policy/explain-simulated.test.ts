@@ -1,4 +1,5 @@
-// What `explain` predicts against what happens: plain quorums, whole nodes, messages and time as the simulator counts them.
+// What `explain` predicts against what happens: plain quorums, whole nodes, messages and time as the simulator counts
+// them.
 
 import {
   bounded,
@@ -53,7 +54,8 @@ describe('quorum data: reads see a write as often as predicted, within three sta
   })
 })
 
-// It found that a node which had the promise already asked everybody twice: its first timer ran out at once, since it counted no attempt.
+// It found that a node which had the promise already asked everybody twice: its first timer ran out at once, since it
+// counted no attempt.
 describe('strong data: messages, round trips and time are those of nodes', () => {
   /** One operation of as many as there are users follows one of the same user, as in the model. */
   const inTurn = (users: readonly string[], count: number): readonly Asked[] => {

@@ -1,4 +1,5 @@
-// Every combination of answers: a recommendation that a decision tree of plain ifs gives as well, or a contradiction that is one.
+// Every combination of answers: a recommendation that a decision tree of plain ifs gives as well, or a contradiction
+// that is one.
 
 import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'

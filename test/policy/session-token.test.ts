@@ -79,7 +79,17 @@ describe('text that is no token is refused with one kind of error', () => {
     }
     expect(sealed(1, 0)).toBe(tokenOf(versionVector({})))
     expect(sessionToken(sealed(1, 1, 5, 1))).toBeTruthy()
-    for (const body of [[], [2, 0], [1], [1, 1], [1, 1, 5, 0], [1, 2, 5, 1, 0, 1], [1, 0, 0], [1, 200, 5, 1], [0x81, 0, 0]]) // biome-ignore format: one line
+    for (const body of [
+      [],
+      [2, 0],
+      [1],
+      [1, 1],
+      [1, 1, 5, 0],
+      [1, 2, 5, 1, 0, 1],
+      [1, 0, 0],
+      [1, 200, 5, 1],
+      [0x81, 0, 0],
+    ])
       refused(sealed(...body))
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 255 }), { maxLength: 20 }), body => {

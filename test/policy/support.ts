@@ -1,4 +1,5 @@
-// Whole nodes in the simulator without faults, with latencies that are always the same: what predictions are held against.
+// Whole nodes in the simulator without faults, with latencies that are always the same: what predictions are held
+// against.
 
 import { view } from 'meldkit'
 import { type Action, type Run, runSchedule } from 'meldkit/simulate'

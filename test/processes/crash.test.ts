@@ -1,4 +1,5 @@
-// Processes that are killed in the middle of writing: what `write` has resolved for is there, and every batch is whole or absent.
+// Processes that are killed in the middle of writing: what `write` has resolved for is there, and every batch is whole
+// or absent.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -29,7 +30,10 @@ beforeAll(async () => {
   })
 })
 
-/** Runs the writer until it has kept so many promises, then kills it after a moment; gives the promises that it reported. */
+/**
+ * Runs the writer until it has kept so many promises, then kills it after a moment; gives the promises that it
+ * reported.
+ */
 async function killedWriter(
   database: string,
   from: number,

@@ -21,7 +21,9 @@ async function built(...options: Parameters<typeof besieged>): Promise<Besieged>
 }
 
 const mebi = 1024 * 1024
-/** The attacker is in this process, too, so bounds are generous: far below what a flood sends, far above what is noise. */
+/**
+ * The attacker is in this process, too, so bounds are generous: far below what a flood sends, far above what is noise.
+ */
 const memoryMax = 64 * mebi
 
 async function used(): Promise<number> {

@@ -1,4 +1,5 @@
-// A page that Vite serves while its files are edited, with the store of examples/vite/: it is never open twice, and goes on.
+// A page that Vite serves while its files are edited, with the store of examples/vite/: it is never open twice, and
+// goes on.
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// Pages of a real browser that are closed, left and restored, and what other tabs and a server see of it. What is said expires after ten
-// minutes, so what disappears in these tests was taken back.
+// Pages of a real browser that are closed, left and restored, and what other tabs and a server see of it. What is said
+// expires after ten minutes, so what disappears in these tests was taken back.
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
-// The starter project in Chromium: a copy of it, started by its own `npm start`, with this project's packages in place of an install.
+// The starter project in Chromium: a copy of it, started by its own `npm start`, with this project's packages in place
+// of an install.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'

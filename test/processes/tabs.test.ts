@@ -1,5 +1,5 @@
-// The example of docs/sync-two-tabs.md as a reader runs it: two tabs in a real browser and the server, which goes away and
-// comes back.
+// The example of docs/sync-two-tabs.md as a reader runs it: two tabs in a real browser and the server, which goes away
+// and comes back.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,5 @@
-// Writes batches to a folder and reports each promise that `write` kept, until it is killed. Each batch changes several records to
-// the same number, so that half of one would show.
+// Writes batches to a folder and reports each promise that `write` kept, until it is killed. Each batch changes several
+// records to the same number, so that half of one would show.
 
 import { writeSync } from 'node:fs'
 import { classicLevelStorage } from '../../src/adapters/storage/classic-level'

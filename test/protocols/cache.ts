@@ -1,5 +1,5 @@
-// One value with a cache before it: the first node owns it, the second answers from what it fetched some time ago. How old
-// that may be, and how long a value lasts at all, are promises; each mistake behind a switch breaks one of them.
+// One value with a cache before it: the first node owns it, the second answers from what it fetched some time ago. How
+// old that may be, and how long a value lasts at all, are promises; each mistake behind a switch breaks one of them.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Scenario } from 'meldkit/simulate'
@@ -38,7 +38,12 @@ export interface CacheState {
   /** Since when, by the node's own clock; absent after a restart, when nobody can say. */
   readonly sinceMs?: number
   /** What is on its way to the disk, with who waits for it. */
-  readonly writing: readonly { readonly token: number; readonly held: Held; readonly operation: OperationId; readonly to?: string }[] // biome-ignore format: one line
+  readonly writing: readonly {
+    readonly token: number
+    readonly held: Held
+    readonly operation: OperationId
+    readonly to?: string
+  }[]
   readonly tokens: number
   /** What was fetched, and until when it may be served by either clock. */
   readonly fetched?: { readonly value: number | null; readonly until: number; readonly expires: number }
@@ -61,9 +66,15 @@ const resendMs = 50
 export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<CacheState, Event, Effect> {
   const isOwner = (state: CacheState) => state.members[0] === id
   const clock = (event: Event) => (bug === 'counts the age by the wall clock' ? event.wallMs : event.monotonicMs)
-  const reply = (operation: OperationId, value: number | null): Effect => ({ kind: 'reply', operation, outcome: ok(value) }) // biome-ignore format: one line
+  const reply = (operation: OperationId, value: number | null): Effect => ({
+    kind: 'reply',
+    operation,
+    outcome: ok(value),
+  })
 
-  /** The owner's value at this moment, and how long it lasts. After a restart a value that expires counts as expired. */
+  /**
+   * The owner's value at this moment, and how long it lasts. After a restart a value that expires counts as expired.
+   */
   const current = ({ held, sinceMs }: CacheState, event: Event): { value: number | null; leftMs?: number } => {
     if (!expiring) return { value: held.value }
     const leftMs = sinceMs === undefined ? 0 : sinceMs + lastsMs - event.monotonicMs
@@ -125,9 +136,14 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
     if (message.round !== state.round) return { state, effects: [] }
     // The value was current at some time after it was asked for, so its age is counted from there.
     const from = bug === 'counts the age from the answer' ? clock(event) : state.askedAt
-    const expires = (bug === 'starts the time of a value anew' ? clock(event) + lastsMs : state.askedAt + (message.leftMs ?? 0)) // biome-ignore format: one line
+    const expires =
+      bug === 'starts the time of a value anew' ? clock(event) + lastsMs : state.askedAt + (message.leftMs ?? 0)
     const isForEver = message.leftMs === undefined
-    const fetched = { value: message.value, until: from + fetchedMs, expires: isForEver ? Number.POSITIVE_INFINITY : expires } // biome-ignore format: one line
+    const fetched = {
+      value: message.value,
+      until: from + fetchedMs,
+      expires: isForEver ? Number.POSITIVE_INFINITY : expires,
+    }
     const isGone = clock(event) >= fetched.expires
     const effects = state.readers.map(operation => reply(operation, isGone ? null : message.value))
     return { state: { ...state, fetched, round: state.round + 1, readers: [] }, effects }
@@ -136,7 +152,12 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
   const receive = (state: CacheState, from: string, message: CacheMessage, event: Event): Next => {
     switch (message.kind) {
       case 'get':
-        return { state, effects: [{ kind: 'send', to: from, message: { kind: 'got', round: message.round, ...current(state, event) } }] } // biome-ignore format: one line
+        return {
+          state,
+          effects: [
+            { kind: 'send', to: from, message: { kind: 'got', round: message.round, ...current(state, event) } },
+          ],
+        }
       case 'put':
         return write(state, message.operation, message.value, from)
       case 'got':
@@ -150,7 +171,13 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
   }
 
   const puts = ({ members, writers }: CacheState): readonly Effect[] => [
-    ...writers.map(({ operation, value }): Effect => ({ kind: 'send', to: members[0] ?? id, message: { kind: 'put', operation, value } })), // biome-ignore format: one line
+    ...writers.map(
+      ({ operation, value }): Effect => ({
+        kind: 'send',
+        to: members[0] ?? id,
+        message: { kind: 'put', operation, value },
+      }),
+    ),
     { kind: 'timer', timer: 'again', afterMs: resendMs },
   ]
 

@@ -1,5 +1,6 @@
-// Registers that each node applies in causal order, after Birman, Schiper & Stephenson (TOCS 1991), with sessions that move
-// from node to node, and the mistakes that people make with it, each behind a switch. What the checkers are tried on.
+// Registers that each node applies in causal order, after Birman, Schiper & Stephenson (TOCS 1991), with sessions that
+// move from node to node, and the mistakes that people make with it, each behind a switch. What the checkers are tried
+// on.
 
 import {
   type Machine,

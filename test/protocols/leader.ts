@@ -1,5 +1,6 @@
 // Any object, kept by one node that all others ask on behalf of their clients: the plainest protocol that is right, and
-// mistakes that people make with it, each behind a switch. What the searching checkers are tried on; not the library's own.
+// mistakes that people make with it, each behind a switch. What the searching checkers are tried on; not the library's
+// own.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'

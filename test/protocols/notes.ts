@@ -1,5 +1,5 @@
-// A set of notes on every node, which send each other all they have. Each mistake behind a switch breaks convergence or loses
-// what was acknowledged.
+// A set of notes on every node, which send each other all they have. Each mistake behind a switch breaks convergence or
+// loses what was acknowledged.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Observation } from 'meldkit/check'
@@ -48,7 +48,9 @@ export function notes(id: string, bug?: NotesBug): Machine<NotesState, Event, Ef
     const all = [...ours, ...news]
     if (bug === 'keeps notes in the order of arrival') return all
     const isOwn = (note: Note) => bug === 'keeps its own notes first' && note.id === id
-    return all.sort((a, b) => Number(isOwn(b)) - Number(isOwn(a)) || (a.id < b.id ? -1 : a.id > b.id ? 1 : a.counter - b.counter)) // biome-ignore format: one line
+    return all.sort(
+      (a, b) => Number(isOwn(b)) - Number(isOwn(a)) || (a.id < b.id ? -1 : a.id > b.id ? 1 : a.counter - b.counter),
+    )
   }
 
   const acknowledge = ({ note, operation }: NotesState['unsaved'][number]): Effect => {
@@ -79,14 +81,25 @@ export function notes(id: string, bug?: NotesBug): Machine<NotesState, Event, Ef
         case 'timer':
           return {
             state,
-            effects: [talk, ...state.members.filter(to => to !== id).map((to): Effect => ({ kind: 'send', to, message: state.notes }))], // biome-ignore format: one line
+            effects: [
+              talk,
+              ...state.members
+                .filter(to => to !== id)
+                .map((to): Effect => ({ kind: 'send', to, message: state.notes })),
+            ],
           }
         case 'message':
           return { state: { ...state, notes: join(state.notes, event.message) }, effects: [] }
         case 'persisted': {
           const saved = state.unsaved.filter(({ note }) => note.counter <= event.token)
           const unsaved = state.unsaved.filter(({ note }) => note.counter > event.token)
-          const known = saved.length === 0 ? state.notes : join(state.notes, saved.map(({ note }) => note)) // biome-ignore format: one line
+          const known =
+            saved.length === 0
+              ? state.notes
+              : join(
+                  state.notes,
+                  saved.map(({ note }) => note),
+                )
           return { state: { ...state, notes: known, unsaved }, effects: saved.map(acknowledge) }
         }
         case 'request': {

@@ -1,4 +1,5 @@
-// A register whose members change while it is used: the joint epoch keeps it linearizable and live, and to leave it out does not.
+// A register whose members change while it is used: the joint epoch keeps it linearizable and live, and to leave it out
+// does not.
 
 import { type AnyScenario, type Run, runSchedule, type Schedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'

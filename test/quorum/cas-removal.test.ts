@@ -272,7 +272,13 @@ describe('is linearizable, does everything once, and ends when faults stop', () 
     const report = simulate(removalCluster(name, scenarios[name]), { seeds: byDepth(10, 50, 4000) })
     expect(report.failure?.run.problem?.text).toBeUndefined()
     expect(report.undecided).toBe(0)
-    const usual = ['tombstone erased', 'erase again', 'removal met a value', 'removal met a newer value', 'resume recognised'] // biome-ignore format: one line
+    const usual = [
+      'tombstone erased',
+      'erase again',
+      'removal met a value',
+      'removal met a newer value',
+      'resume recognised',
+    ]
     expect(usual.filter(note => report.notes[note] === undefined)).toEqual([])
   })
 

@@ -147,7 +147,15 @@ describe('what is not answered', () => {
 
   test('a function that throws has done nothing', () => {
     const replicas = acceptors()
-    const change = done(() => { throw new Error('no stock') }, 'alice', 1, replicas, runs('a')()) // biome-ignore format: one line
+    const change = done(
+      () => {
+        throw new Error('no stock')
+      },
+      'alice',
+      1,
+      replicas,
+      runs('a')(),
+    )
     expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'The change threw: Error: no stock' })
     expect(answerOf(done('read', 'alice', 2, replicas, runs('b')()).outcome()).version).toBe(0)
   })
@@ -269,7 +277,8 @@ describe('doubled and late messages', () => {
   test('a refusal of a doubled prepare is no conflict', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
     const { ask } = change.asks[0]!
-    for (const from of three) change.hear({ kind: 'answer', from, call: 1, answer: { kind: 'refused', ballot: ask.ballot } }) // biome-ignore format: one line
+    for (const from of three)
+      change.hear({ kind: 'answer', from, call: 1, answer: { kind: 'refused', ballot: ask.ballot } })
     expect(change.notes).toEqual([])
     expect(change.count()).toBe(3)
   })

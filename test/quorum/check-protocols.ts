@@ -1,5 +1,6 @@
-// `npm run check:protocols` and `npm run soak`: the protocols of quorum/ under many schedules, on two cores. It ends well only if no
-// schedule shows anything wrong, each rare state was reached often enough, and each known mistake was seen within its budget.
+// `npm run check:protocols` and `npm run soak`: the protocols of quorum/ under many schedules, on two cores. It ends
+// well only if no schedule shows anything wrong, each rare state was reached often enough, and each known mistake was
+// seen within its budget.
 
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort } from 'node:worker_threads'
@@ -54,7 +55,10 @@ function add(notes: Record<string, number>, more: Readonly<Record<string, number
   for (const [note, times] of Object.entries(more)) notes[note] = (notes[note] ?? 0) + times
 }
 
-/** How many schedules the search for the rarest mistakes skips, as they do not show them. If protocols change, it may take longer. */
+/**
+ * How many schedules the search for the rarest mistakes skips, as they do not show them. If protocols change, it may
+ * take longer.
+ */
 const skipped: Readonly<Record<string, number>> = {
   'a read does not wait for its write-back': 17_500,
   'linearizable is promised and repair not awaited': 7700,

@@ -39,8 +39,13 @@ test('answers of another epoch do not count, and neither do strangers', () => {
   expect(standingOf(moving, 'a', 9)).toBe('later epoch')
   expect(standingOf(first, 'd', 7)).toBe('no member')
   // One answer of epoch 7 and one of epoch 8 are not two of either.
-  const answers = new Map([['a', 7], ['d', 8]]) // biome-ignore format: one line
-  const counted = new Set([...answers].filter(([from, epoch]) => standingOf(first, from, epoch) === 'counts').map(([from]) => from)) // biome-ignore format: one line
+  const answers = new Map([
+    ['a', 7],
+    ['d', 8],
+  ])
+  const counted = new Set(
+    [...answers].filter(([from, epoch]) => standingOf(first, from, epoch) === 'counts').map(([from]) => from),
+  )
   expect(old.writes.suffices(counted)).toBe(false)
 })
 

@@ -1,4 +1,5 @@
-// Hedged reads: what the policy says for one read, and what comes of it over many, also on a day when everything is slow.
+// Hedged reads: what the policy says for one read, and what comes of it over many, also on a day when everything is
+// slow.
 
 import fc from 'fast-check'
 import {

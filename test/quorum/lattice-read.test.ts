@@ -1,4 +1,5 @@
-// Reads of values that only grow: comparable, never back, nothing acknowledged missing; and the usual mistakes are seen.
+// Reads of values that only grow: comparable, never back, nothing acknowledged missing; and the usual mistakes are
+// seen.
 
 import { operationId } from 'meldkit'
 import { checkLinearizable, type History } from 'meldkit/check'

@@ -1,5 +1,5 @@
-// The computed level against simulated protocols: each combination keeps it under faults, and none that is below linearizable
-// keeps the next one. What people believe instead is refuted by the same runs.
+// The computed level against simulated protocols: each combination keeps it under faults, and none that is below
+// linearizable keeps the next one. What people believe instead is refuted by the same runs.
 
 import { counts, type LevelOptions, levelOf, majorities, type QuorumLevel, type QuorumSystem, quorumsOf } from 'meldkit'
 import { checkLinearizable, checkRegular, setModel, type Verdict } from 'meldkit/check'
@@ -56,7 +56,8 @@ describe.each(Object.keys(systems))('%s', name => {
     expect(gapOf({ system, ...cell }, level, byDepth(6, 30, 6000))).toBe(undefined)
   })
 
-  // With two of three the next read usually meets the few that know; some combinations take ten thousand schedules to show it.
+  // With two of three the next read usually meets the few that know; some combinations take ten thousand schedules to
+  // show it.
   const seeds = byDepth(400, 2000, 50_000)
   const below = cells.filter(cell => levelOf({ system, ...cell }).level !== 'linearizable')
   const shown = isLong || name !== 'R = W = 2 of 3' ? below : below.filter(cell => cell.repair.startsWith('awaited'))
@@ -73,7 +74,11 @@ test('a system of any rule keeps the level that is computed for it', () => {
   const reached = new Set<QuorumLevel>()
   for (let run = 0; run < byDepth(16, 80, 2000); run++) {
     const dice = diceFrom(diceSeed + run)
-    const renamed = (): string => JSON.stringify(randomRule(dice, 5)).replaceAll('__proto__', 'n1').replaceAll('constructor', 'n2').replaceAll(/"([a-c])"/g, (_, letter: string) => `"n${letter.charCodeAt(0) - 94}"`) // biome-ignore format: one line
+    const renamed = (): string =>
+      JSON.stringify(randomRule(dice, 5))
+        .replaceAll('__proto__', 'n1')
+        .replaceAll('constructor', 'n2')
+        .replaceAll(/"([a-c])"/g, (_, letter: string) => `"n${letter.charCodeAt(0) - 94}"`)
     const [reads, writes] = [quorumsOf(JSON.parse(renamed())), quorumsOf(JSON.parse(renamed()))]
     const system = { members: ['n1', 'n2', 'n3', 'n4', 'n5'], reads, writes }
     const cell = { versioning: versionings[dice(3)]!, repair: repairs[dice(4)]! }
@@ -105,13 +110,38 @@ describe('what people believe is refuted', () => {
   const few = counts(three, { read: 1, write: 3 })
   const believe = (belief: string, level: QuorumLevel, options: Leveled) => ({ belief, level, options })
   test.each([
-    believe('R + W = N is enough', 'regular', { system: counts(three, { read: 1, write: 2 }), versioning: 'query phase', repair: 'awaited' }), // biome-ignore format: one line
-    believe('half of four is a majority', 'regular', { system: counts([...three, 'n4'], { read: 2, write: 2 }), versioning: 'query phase', repair: 'awaited' }), // biome-ignore format: one line
+    believe('R + W = N is enough', 'regular', {
+      system: counts(three, { read: 1, write: 2 }),
+      versioning: 'query phase',
+      repair: 'awaited',
+    }),
+    believe('half of four is a majority', 'regular', {
+      system: counts([...three, 'n4'], { read: 2, write: 2 }),
+      versioning: 'query phase',
+      repair: 'awaited',
+    }),
     believe('R + W > N is linearizable', 'linearizable', { system: few, versioning: 'query phase', repair: 'none' }),
-    believe('read repair makes reads monotonic, also in the background', 'monotonic', { system: few, versioning: 'query phase', repair: 'background' }), // biome-ignore format: one line
-    believe('clocks are as good as a query phase', 'linearizable', { system: majorities(three), versioning: 'client stamp', repair: 'awaited' }), // biome-ignore format: one line
-    believe('a write-back makes every read linearizable, of a set as of a register', 'linearizable', { system: few, versioning: 'join', repair: 'awaited' }), // biome-ignore format: one line
-    believe('a stand-in is as good as a member', 'regular', { system: majorities(three), versioning: 'query phase', repair: 'awaited', counting: 'sloppy' }), // biome-ignore format: one line
+    believe('read repair makes reads monotonic, also in the background', 'monotonic', {
+      system: few,
+      versioning: 'query phase',
+      repair: 'background',
+    }),
+    believe('clocks are as good as a query phase', 'linearizable', {
+      system: majorities(three),
+      versioning: 'client stamp',
+      repair: 'awaited',
+    }),
+    believe('a write-back makes every read linearizable, of a set as of a register', 'linearizable', {
+      system: few,
+      versioning: 'join',
+      repair: 'awaited',
+    }),
+    believe('a stand-in is as good as a member', 'regular', {
+      system: majorities(three),
+      versioning: 'query phase',
+      repair: 'awaited',
+      counting: 'sloppy',
+    }),
   ])('$belief', ({ level, options }) => {
     expect(levels.indexOf(levelOf(options as LevelOptions).level)).toBeLessThan(levels.indexOf(level))
     expect(gapOf(options, level, 3000)).toBeDefined()

@@ -1,4 +1,5 @@
-// Five replicas, split into three and two: which side answers what, and what an answer costs. The table of docs/quorums.md.
+// Five replicas, split into three and two: which side answers what, and what an answer costs. The table of
+// docs/quorums.md.
 
 import {
   abdRead,
@@ -41,7 +42,10 @@ interface Told {
   readonly asks: number
 }
 
-/** Runs an operation that can reach some replicas only; what it has not been told when all is silent, its deadline tells. */
+/**
+ * Runs an operation that can reach some replicas only; what it has not been told when all is silent, its deadline
+ * tells.
+ */
 function told<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   replicas: Pick<Table<never, Ask, Answer>, 'ask'>,

@@ -1,4 +1,5 @@
-// Staleness as predicted from latencies against plain quorums in the simulator: without repair the two agree within three standard errors.
+// Staleness as predicted from latencies against plain quorums in the simulator: without repair the two agree within
+// three standard errors.
 
 import { freshProbability, staleness } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,4 +1,5 @@
-// Quorum systems against all subsets of their members, laws for random rules, and the mistakes that people make in counting.
+// Quorum systems against all subsets of their members, laws for random rules, and the mistakes that people make in
+// counting.
 
 import {
   availability,
@@ -198,7 +199,14 @@ describe('counts and votes', () => {
     const { suffices } = majorities(['__proto__', 'constructor', 'b']).reads
     expect(suffices(new Map([['__proto__', 1]]))).toBe(false)
     expect(suffices(new Set())).toBe(false)
-    expect(suffices(new Map([['__proto__', 1], ['constructor', 2]]))).toBe(true) // biome-ignore format: one line
+    expect(
+      suffices(
+        new Map([
+          ['__proto__', 1],
+          ['constructor', 2],
+        ]),
+      ),
+    ).toBe(true)
   })
 })
 
@@ -259,13 +267,38 @@ describe('nonsense is refused', () => {
     'R beyond N': () => counts(['a', 'b'], { read: 3, write: 1 }),
     'half a write': () => counts(['a', 'b'], { read: 1, write: 1.5 }),
     'no number': () => counts(['a', 'b'], { read: Number.NaN, write: 1 }),
-    'no votes': () => weights([['a', 0], ['b', 1]], { read: 1, write: 1 }), // biome-ignore format: one line
-    'negative votes': () => weights([['a', -1], ['b', 3]], { read: 1, write: 2 }), // biome-ignore format: one line
-    'votes beyond counting': () => weights([['a', 2 ** 53], ['b', 2 ** 53]], { read: 1, write: 2 }), // biome-ignore format: one line
+    'no votes': () =>
+      weights(
+        [
+          ['a', 0],
+          ['b', 1],
+        ],
+        { read: 1, write: 1 },
+      ),
+    'negative votes': () =>
+      weights(
+        [
+          ['a', -1],
+          ['b', 3],
+        ],
+        { read: 1, write: 2 },
+      ),
+    'votes beyond counting': () =>
+      weights(
+        [
+          ['a', 2 ** 53],
+          ['b', 2 ** 53],
+        ],
+        { read: 1, write: 2 },
+      ),
     'fewer votes than parts': () => quorumsOf({ needed: 1, of: ['a', 'b'], votes: [1] }),
     'an empty row': () => grid([['a'], []]),
     'no rows': () => grid([]),
-    'a member in two rows': () => grid([['a', 'b'], ['c', 'a']]), // biome-ignore format: one line
+    'a member in two rows': () =>
+      grid([
+        ['a', 'b'],
+        ['c', 'a'],
+      ]),
     'a member in two groups': () => hierarchy([['a', 'b', 'c'], ['a', 'd', 'e'], 'f']),
     'an empty group': () => hierarchy(['a', [], 'b']),
     'more than 64': () => majorities(numbered(65)),
@@ -317,7 +350,10 @@ describe('the checks can fail', () => {
   })
 
   test('a change of two members at once needs a joint epoch, or a majority plus two', () => {
-    const [before, after] = [['a', 'b', 'c'], ['c', 'd', 'e']] // biome-ignore format: one line
+    const [before, after] = [
+      ['a', 'b', 'c'],
+      ['c', 'd', 'e'],
+    ]
     const changed = { reads: majorities(after).reads, writes: majorities(before).writes }
     expect(intersects(changed)).toBe(false)
     const moving = joint(majorities(before), majorities(after))

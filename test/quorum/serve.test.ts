@@ -183,7 +183,11 @@ test('what is asked for again while it runs has not failed: another node may hav
       initial: null,
       step: (state, { kind }) => ({
         state,
-        effects: [kind === 'timer' ? { kind: 'done', outcome: failed('Nobody is there.') } : { kind: 'timer', timer: 'end', afterMs: 9 }], // biome-ignore format: one line
+        effects: [
+          kind === 'timer'
+            ? { kind: 'done', outcome: failed('Nobody is there.') }
+            : { kind: 'timer', timer: 'end', afterMs: 9 },
+        ],
       }),
     }),
   })({ id: 'n1' })
@@ -194,5 +198,7 @@ test('what is asked for again while it runs has not failed: another node may hav
   }
   expect(outcomeAfter(request)).toMatchObject([{ outcome: { kind: 'failed' } }])
   expect(outcomeAfter(request, request)).toMatchObject([{ outcome: { kind: 'failed' } }])
-  expect(outcomeAfter(request, { ...request, isRetry: true } as Told)).toMatchObject([{ outcome: { kind: 'unknown', operation: first } }]) // biome-ignore format: one line
+  expect(outcomeAfter(request, { ...request, isRetry: true } as Told)).toMatchObject([
+    { outcome: { kind: 'unknown', operation: first } },
+  ])
 })

@@ -1,4 +1,5 @@
-// How stale reads are: the closed form beside counting all sets, the Monte Carlo beside published vectors and the definition.
+// How stale reads are: the closed form beside counting all sets, the Monte Carlo beside published vectors and the
+// definition.
 
 import {
   checkLatency,

@@ -1,5 +1,6 @@
 // @vitest-environment happy-dom
-// What a server renders where only the browser has a store: examples/next/. test/browser/react.test.ts shows it in a browser.
+// What a server renders where only the browser has a store: examples/next/. test/browser/react.test.ts shows it in a
+// browser.
 
 import { StrictMode } from 'react'
 import { expect, test, vi } from 'vitest'

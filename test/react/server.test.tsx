@@ -1,5 +1,6 @@
 // @vitest-environment happy-dom
-// A page that a server renders and a browser takes over: both show the same, whatever the browser's store knows already.
+// A page that a server renders and a browser takes over: both show the same, whatever the browser's store knows
+// already.
 
 import { eventual, lwwMap } from 'meldkit'
 import { open, type Store } from 'meldkit/store'

@@ -52,7 +52,10 @@ export function retire(type: AnyCrdt, version: Version, number: number, retires:
   return { number, past, version: makeDelta<AnyCrdt>(false, seen, version.ahead, chains, version.stamp, state) }
 }
 
-/** Returns the version on which a retired writer goes on. Its old sums are baselines, because the summary writer has them. */
+/**
+ * Returns the version on which a retired writer goes on. Its old sums are baselines, because the summary writer has
+ * them.
+ */
 export function withReturned(type: AnyCrdt, { version, past }: Edition, writer: ReplicaId): Version {
   const own = partOf(type, past, id => id === writer)
   const closed = (rows: CounterState) => mapReplicas(rows, ({ at, sum }) => makeRow(at, sum, at, sum))

@@ -1,7 +1,8 @@
-// What released versions have written opens completely. A folder for each version with another format, named after its first commit:
-// the storages of three members, in written.json what they showed, an export, and encoded replicas and deltas, and in visits the storage of
-// a server with 300 page views. stream.json has a snapshot of an engine's stream and the messages after it, with the data of the export and,
-// last, a change that gives a field another type. Only 4cafbd4 has visits and stream.json. shop.test.ts opens the rest of 0ea9a66.
+// What released versions have written opens completely. A folder for each version with another format, named after its
+// first commit: the storages of three members, in written.json what they showed, an export, and encoded replicas and
+// deltas, and in visits the storage of a server with 300 page views. stream.json has a snapshot of an engine's stream
+// and the messages after it, with the data of the export and, last, a change that gives a field another type. Only
+// 4cafbd4 has visits and stream.json. shop.test.ts opens the rest of 0ea9a66.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

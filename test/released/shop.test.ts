@@ -1,6 +1,6 @@
-// A deployment of 0ea9a66 in the middle of a day: a server of rooms with retired writers, a saved version and strong data, and
-// three clients. Ann and the guest have unsent changes, and the guest has a read list. shop.json has the values that 0ea9a66
-// showed once all had synced, and the bytes that `save` received for another room.
+// A deployment of 0ea9a66 in the middle of a day: a server of rooms with retired writers, a saved version and strong
+// data, and three clients. Ann and the guest have unsent changes, and the guest has a read list. shop.json has the
+// values that 0ea9a66 showed once all had synced, and the bytes that `save` received for another room.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

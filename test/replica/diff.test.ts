@@ -16,7 +16,9 @@ import {
 import { byDepth } from '../support/depth'
 import { Board, hexOf, line, orders, runsOf, Tags, tagsOf } from './support'
 
-/** Steps among three replicas over a small board: edit, send a delta or a group, as a value or as bytes, send the state. */
+/**
+ * Steps among three replicas over a small board: edit, send a delta or a group, as a value or as bytes, send the state.
+ */
 const step = fc.record({ at: fc.nat(2), to: fc.nat(2), edit: fc.nat(7), send: fc.nat(4) })
 const edits: readonly ((board: Edit<typeof Board>) => void)[] = [
   board => board.tags.add('x'),

@@ -1,4 +1,5 @@
-// The drafts of long lists and of maps record what was touched. They must act like true arrays and Maps, also for Immer.
+// The drafts of long lists and of maps record what was touched. They must act like true arrays and Maps, also for
+// Immer.
 
 import { createRequire } from 'node:module'
 import { buildSync } from 'esbuild'

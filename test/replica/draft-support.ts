@@ -117,7 +117,15 @@ const text = fc.constantFrom('', 'tea', 'jam')
 const note = fc.constantFrom<Json>(null, 1, 'n', [1, 2], { b: 1, a: [{ d: 1, c: 2 }] }, JSON.parse('{"__proto__":1}'))
 
 const ofHead: Arbitrary<Op> = fc.oneof(
-  text.map(to => op(`title = ${to}`, doc => { doc.head.title = to }, (edit, { head }) => void (head.title !== to && edit.head.title.set(to)))), // biome-ignore format: one line
+  text.map(to =>
+    op(
+      `title = ${to}`,
+      doc => {
+        doc.head.title = to
+      },
+      (edit, { head }) => void (head.title !== to && edit.head.title.set(to)),
+    ),
+  ),
   note.map(to =>
     op(
       `note = ${JSON.stringify(to)}`,
@@ -171,8 +179,24 @@ const ofLeaves: Arbitrary<Op> = fc.oneof(
       (edit, { likes }) => move(edit.likes, to - likes),
     ),
   ),
-  fc.nat(3).map(by => op(`most += ${by}`, doc => { doc.most = (doc.most ?? 0) + by }, (edit, { most }) => edit.most.raise((most ?? 0) + by))), // biome-ignore format: one line
-  fc.boolean().map(to => op(`on = ${to}`, doc => { doc.on = to }, edit => (to ? edit.on.enable() : edit.on.disable()))), // biome-ignore format: one line
+  fc.nat(3).map(by =>
+    op(
+      `most += ${by}`,
+      doc => {
+        doc.most = (doc.most ?? 0) + by
+      },
+      (edit, { most }) => edit.most.raise((most ?? 0) + by),
+    ),
+  ),
+  fc.boolean().map(to =>
+    op(
+      `on = ${to}`,
+      doc => {
+        doc.on = to
+      },
+      edit => (to ? edit.on.enable() : edit.on.disable()),
+    ),
+  ),
   tag.map(it =>
     op(
       `tags.add ${it}`,

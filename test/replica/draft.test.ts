@@ -43,7 +43,15 @@ function mutable<T>(value: T): Draftable<T> {
     const map = part as ReadonlyMap<unknown, unknown>
     if (typeof map.has === 'function')
       return typeof map.get === 'function' ? new Map([...map].map(([k, v]) => [k, copy(v)])) : new Set(map.keys())
-    return Object.defineProperties({}, Object.fromEntries(Object.entries(part).map(([name, item]) => [name, { value: copy(item), enumerable: true, configurable: true, writable: true }]))) // biome-ignore format: one line
+    return Object.defineProperties(
+      {},
+      Object.fromEntries(
+        Object.entries(part).map(([name, item]) => [
+          name,
+          { value: copy(item), enumerable: true, configurable: true, writable: true },
+        ]),
+      ),
+    )
   }
   return copy(value) as Draftable<T>
 }
@@ -90,12 +98,16 @@ function draftProblem(type: DocType, verb: DraftVerb, from: DocReplica, recipe: 
     return undefined
   })
   const shown = JSON.stringify(plainOf(view(type, after)))
-  if (shown !== JSON.stringify(plainOf(plain))) return `${label}: shows ${shown}, as plain data ${JSON.stringify(plainOf(plain))}` // biome-ignore format: one line
-  if (shown !== JSON.stringify(plainOf(view(type, byHand)))) return `${label}: mutators show ${JSON.stringify(plainOf(view(type, byHand)))}` // biome-ignore format: one line
-  if (JSON.stringify(order) !== JSON.stringify([...before.todos.keys(), ...before.votes.keys(), ...before.tags])) return `${label}: the draft has another order than the view` // biome-ignore format: one line
+  if (shown !== JSON.stringify(plainOf(plain)))
+    return `${label}: shows ${shown}, as plain data ${JSON.stringify(plainOf(plain))}`
+  if (shown !== JSON.stringify(plainOf(view(type, byHand))))
+    return `${label}: mutators show ${JSON.stringify(plainOf(view(type, byHand)))}`
+  if (JSON.stringify(order) !== JSON.stringify([...before.todos.keys(), ...before.votes.keys(), ...before.tags]))
+    return `${label}: the draft has another order than the view`
   if (hexOf(type, from) !== bytes) return `${label}: changed the version that it started from`
   if (hexOf(type, merge(type, from, delta)) !== hexOf(type, after)) return `${label}: the delta says something else`
-  if (shown === JSON.stringify(plainOf(before)) && after !== from) return `${label}: changes nothing, and yet is another version` // biome-ignore format: one line
+  if (shown === JSON.stringify(plainOf(before)) && after !== from)
+    return `${label}: changes nothing, and yet is another version`
   return sharedProblem(before, view(type, after), label)
 }
 
@@ -121,7 +133,13 @@ function storyProblem(type: DocType, verb: DraftVerb, steps: Story): string | un
       (old === undefined ? undefined : draftProblem(type, verb, old, recipe)) ??
       draftProblem(type, verb, line.at(-1) as DocReplica, recipe)
     if (problem !== undefined) return problem
-    line.push(verb(type, line.at(-1) as DocReplica, doc => void recipe.forEach(({ assign }) => assign(doc as PlainDoc)) as undefined)[0]) // biome-ignore format: one line
+    line.push(
+      verb(
+        type,
+        line.at(-1) as DocReplica,
+        doc => void recipe.forEach(({ assign }) => assign(doc as PlainDoc)) as undefined,
+      )[0],
+    )
     const other = (lines[1 - by] as DocReplica[]).at(-1) as DocReplica
     if (merges) line.push(merge(type, line.at(-1) as DocReplica, other))
   }

@@ -55,7 +55,8 @@ test('a map that was read has no spare room behind the write of each key', () =>
   })
   const bytes = encode(Rows, rows)
   decode(Rows, bytes)
-  // Several copies and a median, because code that the engine compiles or discards meanwhile moves the heap by up to 300 KB.
+  // Several copies and a median, because code that the engine compiles or discards meanwhile moves the heap by up to
+  // 300 KB.
   const copies: unknown[] = []
   const sizes = [0, 1, 2].map(() => {
     const before = heapUsed()

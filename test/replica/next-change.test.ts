@@ -1,5 +1,5 @@
-// The next change of a writer in few bytes, in streams (`encodeNext`) and beside them (`briefOf`): it comes out as it went in, and a damaged
-// one is refused or is another change.
+// The next change of a writer in few bytes, in streams (`encodeNext`) and beside them (`briefOf`): it comes out as it
+// went in, and a damaged one is refused or is another change.
 
 import {
   change,
@@ -109,7 +109,9 @@ test('what is cut off or altered is refused, or is another change', () => {
         const altered = brief!.bytes.slice()
         altered[at] = (altered[at]! + 1 + ((seed * 31 + at * 7) % 255)) % 256
         attempt(() => deltaOfBrief(Note, here, { ...brief!, bytes: altered }, {}))
-        expect(() => deltaOfBrief(Note, here, { ...brief!, bytes: brief!.bytes.subarray(0, at) }, {})).toThrow(DecodeError) // biome-ignore format: one line
+        expect(() => deltaOfBrief(Note, here, { ...brief!, bytes: brief!.bytes.subarray(0, at) }, {})).toThrow(
+          DecodeError,
+        )
       }
       out = sent
       here = merge(Note, here, delta)

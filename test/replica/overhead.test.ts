@@ -58,7 +58,10 @@ describe('the parts of an overhead', () => {
 describe('growth that an overhead shows', () => {
   test('content grows with the content, metadata with the number of entries', () => {
     const set = (element: (i: number) => string) =>
-      overhead(Tags, change(Tags, replica(Tags, 'alice'), tags => Array.from({ length: 50 }, (_, i) => tags.add(element(i))))[0]) // biome-ignore format: one line
+      overhead(
+        Tags,
+        change(Tags, replica(Tags, 'alice'), tags => Array.from({ length: 50 }, (_, i) => tags.add(element(i))))[0],
+      )
     // Two digits, so that both are written in the same order.
     const short = set(i => `${i + 10}`)
     const long = set(i => `${i + 10}`.repeat(20))

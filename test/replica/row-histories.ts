@@ -1,5 +1,5 @@
-// Random histories of three users who edit rows, and a model that only knows the list of changes and who had seen which.
-// An undo strikes its change off that list.
+// Random histories of three users who edit rows, and a model that only knows the list of changes and who had seen
+// which. An undo strikes its change off that list.
 
 import fc from 'fast-check'
 import {
@@ -166,13 +166,18 @@ const steps = fc.array(
 
 /** What a history leaves out; each is an exception in docs/undo.md. */
 export interface Exceptions {
-  /** Deletions clear the row: all users meet around them and around their undo, and what comes back has a new author. */
+  /**
+   * Deletions clear the row: all users meet around them and around their undo, and what comes back has a new author.
+   */
   readonly clears?: boolean
   /** Stamps decide between a move and a deletion or an undo, so all users meet around moves. */
   readonly stamps?: boolean
 }
 
-/** Every replica shows the rows of the model, whole, and in the order that their standing insertions and moves gave them. */
+/**
+ * Every replica shows the rows of the model, whole, and in the order that their standing insertions and moves gave
+ * them.
+ */
 export function rowLaw(of: Rows, rule: RowOptions['onConflict'], { clears, stamps }: Exceptions = {}) {
   const { type } = of
   return fc.property(steps, all => {

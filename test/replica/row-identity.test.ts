@@ -39,7 +39,9 @@ const rows = (...titles: string[]) => titles.map(title => row(title))
 const filled = (type: AnyCrdt, value: unknown): Of => reconcile(type, replica(type, 'ann'), value)[0]
 const json = (value: unknown): Any => JSON.parse(JSON.stringify(value))
 
-/** Bob writes the number of each row into it, counting from 1, while Ann makes `next`. Returns the numbers after both. */
+/**
+ * Bob writes the number of each row into it, counting from 1, while Ann makes `next`. Returns the numbers after both.
+ */
 function numbersAfter(type: AnyCrdt, start: Of, next: Of, inside = (edit: Any) => edit): number[] {
   const [bob] = change(type, branch(type, start, 'bob'), (edit: Any) => {
     for (let i = 0; i < inside(edit).length; i++)
@@ -51,8 +53,8 @@ function numbersAfter(type: AnyCrdt, start: Of, next: Of, inside = (edit: Any) =
 }
 
 /**
- * Checks the numbers against those of the model, where 0 is a new row. A row that moves in a `list` loses its number. A new
- * row may continue a removed one that looked the same.
+ * Checks the numbers against those of the model, where 0 is a new row. A row that moves in a `list` loses its number. A
+ * new row may continue a removed one that looked the same.
  */
 function checkNumbers(got: number[], model: number[], moves: boolean, isAlike: (at: number) => boolean): void {
   const kept = model.filter(Boolean)

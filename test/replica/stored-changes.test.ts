@@ -235,7 +235,13 @@ test.each([
   { ids: ['ann'], values: [[0, 1]] },
   { ids: ['ann'], values: [['1', '2']] },
   { ids: ['ann'], values: [[1, 3, 3, 4]] },
-  { ids: ['bob', 'ann'], values: [[1, 1], [1, 1]] }, // biome-ignore format: one line
+  {
+    ids: ['bob', 'ann'],
+    values: [
+      [1, 1],
+      [1, 1],
+    ],
+  },
 ])('the context %j is refused', seen => {
   expect(() => changesSince(Tags, replica(Tags, 'ann'), seen as never)).toThrow(/expected the `seen` of a replica/)
 })

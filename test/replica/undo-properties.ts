@@ -35,7 +35,9 @@ export const undoVerbs: UndoVerbs = { record, undo, redo }
 /** A step of one user who works alone. */
 type AloneStep = { readonly kind: 'edit'; readonly ops: readonly unknown[] } | { readonly kind: 'undo' | 'redo' }
 
-/** Alone, undo and redo walk through the views as they were, at any depth, and a fresh change ends what could be redone. */
+/**
+ * Alone, undo and redo walk through the views as they were, at any depth, and a fresh change ends what could be redone.
+ */
 export function walks(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[readonly AloneStep[]]> {
   const { type } = fixture
   const step: Arbitrary<AloneStep> = fc.oneof(
@@ -133,7 +135,10 @@ type CountStep =
   | { readonly kind: 'merge'; readonly at: number; readonly from: number }
   | { readonly kind: 'remove'; readonly at: number; readonly key: string }
 
-/** When all counting is undone that no removal has taken away, nothing is left: no undo takes what is not there any more. */
+/**
+ * When all counting is undone that no removal has taken away, nothing is left: no undo takes what is not there any
+ * more.
+ */
 export function settles(counter: PnCounter, verbs: UndoVerbs): fc.IProperty<[readonly CountStep[]]> {
   const type = orMap(counter)
   const at = fc.nat(2)
@@ -188,7 +193,10 @@ export function settles(counter: PnCounter, verbs: UndoVerbs): fc.IProperty<[rea
 interface User {
   replica: Replica<AnyCrdt>
   history: UndoHistory<AnyCrdt>
-  /** The writes of others that this user had deleted and brought back. Texts and lists keep their dots, and a redo deletes them again. */
+  /**
+   * The writes of others that this user had deleted and brought back. Texts and lists keep their dots, and a redo
+   * deletes them again.
+   */
   readonly revived: Set<string>
 }
 

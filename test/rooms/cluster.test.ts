@@ -1,4 +1,5 @@
-// Several servers share rooms through an engine. `test/servers/rooms.test.ts` does it with real engines, and kills processes.
+// Several servers share rooms through an engine. `test/servers/rooms.test.ts` does it with real engines, and kills
+// processes.
 
 import { once } from 'node:events'
 import { failed } from 'meldkit'

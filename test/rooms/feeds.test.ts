@@ -1,4 +1,5 @@
-// Feeds copy the changed rows of rooms exactly once. `test/servers/rooms-feed.test.ts` does it with PostgreSQL, and kills processes.
+// Feeds copy the changed rows of rooms exactly once. `test/servers/rooms-feed.test.ts` does it with PostgreSQL, and
+// kills processes.
 
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'

@@ -18,7 +18,10 @@ import {
 
 const claim = (key: string, replaces = ''): LogEntry => ({ kind: 'claim', key, address: `ws://${key}`, replaces })
 
-/** Three claimants, each with two writes of three parts that set two records. Any of their messages may come at any time, and again. */
+/**
+ * Three claimants, each with two writes of three parts that set two records. Any of their messages may come at any
+ * time, and again.
+ */
 const messages = ['a', 'b', 'c'].flatMap((key, n): LogEntry[] => [
   ...['', 'a', 'b'].filter(other => other !== key).map(other => claim(key, other)),
   { kind: 'release', key },

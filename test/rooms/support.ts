@@ -91,7 +91,10 @@ export function revisionTable() {
   return { rows, hooks }
 }
 
-/** A clock whose timers of these lengths are 25 times as fast. Others keep their time, so a slow machine causes no timeouts. */
+/**
+ * A clock whose timers of these lengths are 25 times as fast. Others keep their time, so a slow machine causes no
+ * timeouts.
+ */
 export const hurried = (...lengths: number[]): Clock => ({
   ...systemClock,
   after: (ms, ...rest) => systemClock.after(lengths.includes(ms) ? ms / 25 : ms, ...rest),

@@ -1,4 +1,5 @@
-// A server crashes before it has saved a change of a row, which another client has edited since. That client reconnects first.
+// A server crashes before it has saved a change of a row, which another client has edited since. That client reconnects
+// first.
 
 import { causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'

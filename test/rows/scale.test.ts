@@ -1,4 +1,5 @@
-// What rows cost in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and memory.
+// What rows cost in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and
+// memory.
 
 import { eventual, lwwMap, pnCounter, strong, text } from 'meldkit'
 import { action, actionsOf, type Connection, callsOf, rulesOf, type Transport } from 'meldkit/store'

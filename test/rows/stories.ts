@@ -1,4 +1,5 @@
-// What the stories about rows share: a schema with private orders and a board of cards, and clients whose frames are recorded.
+// What the stories about rows share: a schema with private orders and a board of cards, and clients whose frames are
+// recorded.
 
 import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

@@ -1,4 +1,5 @@
-// Pins the formats of descriptions, named records and strong layouts. formats.json was written by two versions in turn: never rewrite it.
+// Pins the formats of descriptions, named records and strong layouts. formats.json was written by two versions in turn:
+// never rewrite it.
 
 import { readFileSync } from 'node:fs'
 import { causal, eventual, list, orMap, pnCounter, strong, struct } from 'meldkit'

@@ -1,5 +1,5 @@
-// Edits made to be slow: what takes one tree level, one sibling or one run more with each edit must not take steps for all that came
-// before. Twice as many edits take twice as many steps; with the square it would be four times as many.
+// Edits made to be slow: what takes one tree level, one sibling or one run more with each edit must not take steps for
+// all that came before. Twice as many edits take twice as many steps; with the square it would be four times as many.
 
 import { change, type Delta, merge, type Replica, replica, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'

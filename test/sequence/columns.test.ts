@@ -1,4 +1,5 @@
-// Where runs hang is not written: it follows from the order of the document and of the runs, and exceptions say the rest.
+// Where runs hang is not written: it follows from the order of the document and of the runs, and exceptions say the
+// rest.
 
 import fc from 'fast-check'
 import { change, decode, encode, replica, type Text, text, toJson } from 'meldkit'

@@ -1,5 +1,5 @@
-// Cursors against naive Fugue: a cursor stays with the letter beside it, through all edits, and where that is gone it stays
-// where it was.
+// Cursors against naive Fugue: a cursor stays with the letter beside it, through all edits, and where that is gone it
+// stays where it was.
 
 import fc from 'fast-check'
 import { cursorAt, InvariantError, indexOfCursor, replica } from 'meldkit'
@@ -22,7 +22,9 @@ function ordered(version: TextVersion): Ordered {
   return { version, all, shown: all.filter(element => !version.naive.deleted.has(element)) }
 }
 
-/** The letter that a cursor stays with: `after` the one to its left, `before` the one to its right; none at the ends. */
+/**
+ * The letter that a cursor stays with: `after` the one to its left, `before` the one to its right; none at the ends.
+ */
 function anchorOf({ shown }: Ordered, index: number, side: Side): Element<string> | undefined {
   return shown[side === 'after' ? index - 1 : index]
 }

@@ -166,12 +166,22 @@ function catchUp(run: Run, at: number): void {
   const causes = [...knows].flatMap(number => [...run.changes[number]!.before.knows])
   const lacking = [...new Set(causes)].filter(number => !knows.has(number))
   // The newest first: all but the last arrive too early again.
-  if (lacking.length > 0) receive(run, at, lacking.sort((a, b) => b - a)) // biome-ignore format: one line
+  if (lacking.length > 0)
+    receive(
+      run,
+      at,
+      lacking.sort((a, b) => b - a),
+    )
 }
 
 function takeSend(run: Run, to: number, references: readonly number[]): void {
   const { length } = run.changes
-  if (length > 0) receive(run, to, references.map(reference => reference % length)) // biome-ignore format: one line
+  if (length > 0)
+    receive(
+      run,
+      to,
+      references.map(reference => reference % length),
+    )
 }
 
 function receive(run: Run, to: number, numbers: readonly number[]): void {

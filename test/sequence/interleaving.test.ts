@@ -1,5 +1,5 @@
-// What several writers insert at one place at the same time stays in one piece each, however they type: where letters of
-// two words mix, a sequence has failed its users. Thousands of cases, and the case that Fugue's paper leaves open.
+// What several writers insert at one place at the same time stays in one piece each, however they type: where letters
+// of two words mix, a sequence has failed its users. Thousands of cases, and the case that Fugue's paper leaves open.
 
 import fc from 'fast-check'
 import { change, merge, type Replica, replica, text, view } from 'meldkit'
@@ -120,8 +120,9 @@ describe('two writers who both prepend', () => {
 })
 
 describe('the case of three writers in which Fugue is not maximally non-interleaving (figure 7 of its paper)', () => {
-  // Two insert at one place. Behind the letter of the first one somebody inserts who has seen both, and somebody who has
-  // seen only that: right siblings with different right origins. FugueMax sorts these by where they end, Fugue by their ids.
+  // Two insert at one place. Behind the letter of the first one somebody inserts who has seen both, and somebody who
+  // has seen only that: right siblings with different right origins. FugueMax sorts these by where they end, Fugue by
+  // their ids.
   test.each([
     ['carol', 'dave'],
     ['dave', 'carol'],

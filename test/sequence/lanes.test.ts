@@ -41,7 +41,10 @@ const Fast = text()
 const ordinary = (state: TextState): TextState =>
   state === Fast.bottom ? state : makeState(state.root, state.writerLogs, state.pending, state.floor, state.revivals)
 
-/** Uses the general join, writer and reader, never continues a tail, and finds a peer's missing changes from a past state. */
+/**
+ * Uses the general join, writer and reader, never continues a tail, and finds a peer's missing changes from a past
+ * state.
+ */
 const Plain: Text = {
   ...Fast,
   ...(sequenceParts(textContent) as Text),

@@ -1,4 +1,5 @@
-// Undo in a movable list follows the law of a list: rows are as if the change had never been made and everyone else's had.
+// Undo in a movable list follows the law of a list: rows are as if the change had never been made and everyone else's
+// had.
 
 import fc from 'fast-check'
 import {
@@ -67,8 +68,8 @@ const kinds = ['insert', 'edit', 'delete', 'undo', 'undo', 'redo'] as const
 const steps = fc.array(fc.tuple(fc.constantFrom(...kinds), fc.nat(2), fc.nat(5)), { maxLength: 30, size: 'max' })
 
 /**
- * Every undo and redo that shows in a list has the same result in `type`. Each row has one user who edits it: in both types,
- * the edits of several users in a restored row cannot be told apart.
+ * Every undo and redo that shows in a list has the same result in `type`. Each row has one user who edits it: in both
+ * types, the edits of several users in a restored row cannot be told apart.
  */
 const likeList = (type: AnyCrdt) =>
   fc.property(steps, all => {

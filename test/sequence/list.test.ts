@@ -369,7 +369,10 @@ describe('a draft', () => {
     expect(view(Doc, next).todos[0]).toBe(view(Doc, doc).todos[1])
     // What was edited is the child that Bob voted for, although it has another index now.
     const both = view(Doc, merge(Doc, next, bob)).todos
-    expect(both.map(({ title, votes }) => [title, votes])).toEqual([['b', 1], ['C', 11]]) // biome-ignore format: one line
+    expect(both.map(({ title, votes }) => [title, votes])).toEqual([
+      ['b', 1],
+      ['C', 11],
+    ])
     expect([...both[1]!.tags].sort()).toEqual(['c', 'new'])
   })
 
@@ -378,7 +381,11 @@ describe('a draft', () => {
       edit.todos.reverse()
       edit.todos[0]!.votes += 1
     })
-    expect(view(Doc, next).todos.map(({ title, votes }) => [title, votes])).toEqual([['c', 2], ['b', 1], ['a', 1]]) // biome-ignore format: one line
+    expect(view(Doc, next).todos.map(({ title, votes }) => [title, votes])).toEqual([
+      ['c', 2],
+      ['b', 1],
+      ['a', 1],
+    ])
     expect(view(Doc, next).todos.every(({ title, tags }) => tags.has(title))).toBe(true)
   })
 

@@ -1,4 +1,5 @@
-// Edit scripts: applied to the old they give the new, they are shortest while they are short, and their cost is bounded.
+// Edit scripts: applied to the old they give the new, they are shortest while they are short, and their cost is
+// bounded.
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'

@@ -1,5 +1,6 @@
 // Fugue as its paper tells it: a tree with a node for every element ever inserted, read in order. The oracle of all
-// sequences: it keeps no runs, no index and no contexts, so it cannot share a fault with what it judges. Every edit takes O(n).
+// sequences: it keeps no runs, no index and no contexts, so it cannot share a fault with what it judges. Every edit
+// takes O(n).
 
 /** An element, which never changes: where it stands follows from it alone, whoever has seen what. */
 export interface Element<Value> {
@@ -67,8 +68,9 @@ export function insertion<Value>(
 }
 
 /**
- * Inserts behind one of all elements, or at the start. The first value goes below that element, or, when that has a child to the
- * right already, to the left of the element that comes next. The other values are each the right child of the one before.
+ * Inserts behind one of all elements, or at the start. The first value goes below that element, or, when that has a
+ * child to the right already, to the left of the element that comes next. The other values are each the right child of
+ * the one before.
  */
 export function insertionBehind<Value>(
   all: readonly Element<Value>[],

@@ -1,5 +1,5 @@
-// Rich text as its paper tells it, letter by letter: a list of operations, and for each letter the greatest that covers it.
-// On top of naive Fugue, so it keeps no runs, no index and no anchors by dot.
+// Rich text as its paper tells it, letter by letter: a list of operations, and for each letter the greatest that covers
+// it. On top of naive Fugue, so it keeps no runs, no index and no anchors by dot.
 
 import {
   type Author,
@@ -150,8 +150,9 @@ export function naiveMark(
 }
 
 /**
- * Inserts before the letter at an index. Gives the values that the text is to have: those behind the left neighbour, or behind the
- * tombstone at which a mark really ends that ends there for the eye. The text goes there only if comments differ.
+ * Inserts before the letter at an index. Gives the values that the text is to have: those behind the left neighbour, or
+ * behind the tombstone at which a mark really ends that ends there for the eye. The text goes there only if comments
+ * differ.
  */
 export function naiveInsert(rich: NaiveRich, index: number, text: string, author: Author) {
   const { sequence } = rich

@@ -1,5 +1,5 @@
-// A tree as naive as it can be: sort all moves by time and do them one after the other, skipping those that would put a node
-// below itself; siblings in the order of a walk through chains that hang on each other by pointers. No paths, no
+// A tree as naive as it can be: sort all moves by time and do them one after the other, skipping those that would put a
+// node below itself; siblings in the order of a walk through chains that hang on each other by pointers. No paths, no
 // checkpoints, no persistent anything.
 
 /** Below which node, by number; null is above all roots, and the trash is where nothing shows. */
@@ -75,7 +75,9 @@ function chainsAround(slot: Slot | undefined): readonly Chain[] {
   return slot === undefined ? [] : [...chainsAround(slot.chain.host), slot.chain]
 }
 
-/** Whether a slot hangs right of an earlier one, at whatever depth, or stands further on in a chain in which that is. */
+/**
+ * Whether a slot hangs right of an earlier one, at whatever depth, or stands further on in a chain in which that is.
+ */
 function comesRightOf(slot: Slot, earlier: Slot | undefined): boolean {
   const { side, host } = slot.chain
   const isHere =

@@ -1,5 +1,5 @@
-// A text against naive Fugue, over histories in which three replicas write, exchange what they hold in every way there is,
-// come back and branch: 2,000 histories in `npm test`, 100,000 in `npm run test:long`.
+// A text against naive Fugue, over histories in which three replicas write, exchange what they hold in every way there
+// is, come back and branch: 2,000 histories in `npm test`, 100,000 in `npm run test:long`.
 
 import fc from 'fast-check'
 import {
@@ -97,7 +97,9 @@ test('all texts ever shown are parts of one order of all letters (the strong lis
   )
 })
 
-/** Whether some order of all letters has each of these texts as a part: then taking what comes first never gets stuck. */
+/**
+ * Whether some order of all letters has each of these texts as a part: then taking what comes first never gets stuck.
+ */
 function isOneOrder(texts: readonly string[]): boolean {
   const after = new Map<string, Set<string>>()
   const before = new Map<string, number>()

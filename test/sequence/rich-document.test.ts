@@ -117,7 +117,8 @@ test('a large document travels in fragments, in any order', () => {
 
 test('a fragment of a field can be read where the text has nothing left for it', () => {
   const Fields = openStruct({ page: Page })
-  // The dots of the marks follow those of the text, so the last part of the text is empty if the one before ends with it.
+  // The dots of the marks follow those of the text, so the last part of the text is empty if the one before ends with
+  // it.
   const [large] = change(Fields, replica(Fields, 'a'), ({ page }) => {
     page.insert(0, 'x'.repeat(64))
     for (let i = 0; i < 600; i++) page.mark(i % 64, (i % 64) + 1, 'size', i)

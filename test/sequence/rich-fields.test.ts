@@ -1,4 +1,5 @@
-// Marks whose fields merge, and deleted lines, on plain replicas: with concurrent edits, compaction and malformed operations.
+// Marks whose fields merge, and deleted lines, on plain replicas: with concurrent edits, compaction and malformed
+// operations.
 
 import fc from 'fast-check'
 import { change, compact, decode, encode, merge, type Replica, replica, richDocument, versionOf, view } from 'meldkit'

@@ -1,4 +1,5 @@
-// What people see of rich texts, told as stories; that it is right in general is for the oracle, see test/arbitraries/rich-text.ts.
+// What people see of rich texts, told as stories; that it is right in general is for the oracle, see
+// test/arbitraries/rich-text.ts.
 
 import {
   change,

@@ -1,4 +1,5 @@
-// The tree of spans after random splices, against an array: its sums, its bounds, its searches, and older versions of it.
+// The tree of spans after random splices, against an array: its sums, its bounds, its searches, and older versions of
+// it.
 
 import fc from 'fast-check'
 import { replicaId } from 'meldkit'

@@ -1,5 +1,5 @@
-// Letters beyond the first 65,536 take two UTF-16 units. No sequence of calls parts the two: what is shown is well-formed,
-// everywhere and at any time, and so is every piece of it that is handed out.
+// Letters beyond the first 65,536 take two UTF-16 units. No sequence of calls parts the two: what is shown is
+// well-formed, everywhere and at any time, and so is every piece of it that is handed out.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {

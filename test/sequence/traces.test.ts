@@ -1,6 +1,6 @@
-// Recorded editing: a short session that is kept here, and long real ones where they are at hand, in ../shared/traces or
-// where MELDKIT_TRACES says. After a change of the typist, `MELDKIT_UPDATE_GOLDEN=1 npx vitest run
-// test/sequence/traces.test.ts` records its session anew.
+// Recorded editing: a short session that is kept here, and long real ones where they are at hand, in ../shared/traces
+// or where MELDKIT_TRACES says. After a change of the typist,
+// `MELDKIT_UPDATE_GOLDEN=1 npx vitest run test/sequence/traces.test.ts` records its session anew.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -144,7 +144,8 @@ describe('deletions', () => {
     const later = edit(bob, (outline, id) => outline.move(id('c'), null, 0))
     const other = edit(later, (outline, id) => outline.move(id('b'), id('a')))
     expect(together(one, other)).toBe('c b(a)')
-    // Carol's deletion of a came between the two: by then a is not below b any more, so b does go below a, and so into the trash.
+    // Carol's deletion of a came between the two: by then a is not below b any more, so b does go below a, and so into
+    // the trash.
     const deleted = edit(carol, (outline, id) => outline.delete(id('a')))
     expect(together(one, other, deleted)).toBe('c')
   })

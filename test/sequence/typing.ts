@@ -1,5 +1,5 @@
-// Writes test/sequence/trace.json: what somebody does who types a text, from a seed. Words come letter by letter, some are
-// mistyped and erased, the cursor jumps, sentences are pasted, and what was written is written anew.
+// Writes test/sequence/trace.json: what somebody does who types a text, from a seed. Words come letter by letter, some
+// are mistyped and erased, the cursor jumps, sentences are pasted, and what was written is written anew.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -1,5 +1,6 @@
-// Seeded histories of three replicas that edit, undo and redo a sequence, beside a model that knows nothing of revocations:
-// an undo switches changes off, a redo switches them on, and the document is what the changes that are on make of it.
+// Seeded histories of three replicas that edit, undo and redo a sequence, beside a model that knows nothing of
+// revocations: an undo switches changes off, a redo switches them on, and the document is what the changes that are on
+// make of it.
 
 import { deepStrictEqual } from 'node:assert'
 import {
@@ -72,8 +73,9 @@ const lettersOf = (sequence: Sequence<string>) =>
     .join('')
 
 /**
- * Runs one history and returns all its deltas and the last version; throws where a law fails. With `forgets`, replicas also
- * compact and make other edits, and must only agree. `history` compacts as a store does, `tombstones` as `compact` does.
+ * Runs one history and returns all its deltas and the last version; throws where a law fails. With `forgets`, replicas
+ * also compact and make other edits, and must only agree. `history` compacts as a store does, `tombstones` as `compact`
+ * does.
  */
 export function undoWorld(subject: Subject, seed: number, forgets?: 'history' | 'tombstones'): Delta<AnyCrdt>[] {
   const { type } = subject

@@ -1,4 +1,5 @@
-// Two versions side by side: what they share is skipped, so few differences cost little, wherever the versions came from.
+// Two versions side by side: what they share is skipped, so few differences cost little, wherever the versions came
+// from.
 
 import { change, decode, encode, merge, type Replica, replica, type Text, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'

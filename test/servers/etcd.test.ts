@@ -1,4 +1,5 @@
-// etcd as an engine: three real servers, of which the leader is killed and links break, and a checker that says whether each key was one copy.
+// etcd as an engine: three real servers, of which the leader is killed and links break, and a checker that says whether
+// each key was one copy.
 
 import { verdictText } from 'meldkit/check'
 import { etcd } from 'meldkit/engine/etcd'

@@ -83,7 +83,9 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
     test('a write that waits for standbys is unknown while they are away, and one that does not is done', async () => {
       await direct.query("ALTER SYSTEM SET synchronous_standby_names = 'gone'")
       await direct.query('SELECT pg_reload_conf()')
-      await expect.poll(async () => (await direct.query('SHOW synchronous_standby_names')).rows[0]).toMatchObject({ synchronous_standby_names: 'gone' }) // biome-ignore format: one line
+      await expect
+        .poll(async () => (await direct.query('SHOW synchronous_standby_names')).rows[0])
+        .toMatchObject({ synchronous_standby_names: 'gone' })
       // They take turns at the one connection, which must not keep what the other wanted.
       const pool = poolOn(port)
       pool.options.max = 1

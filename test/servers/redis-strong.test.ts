@@ -1,5 +1,5 @@
-// Five real Redis servers as one strong engine: links break, servers are killed and come back empty, others take their place, and a
-// checker says whether each key was one copy all the time.
+// Five real Redis servers as one strong engine: links break, servers are killed and come back empty, others take their
+// place, and a checker says whether each key was one copy all the time.
 
 import { acceptor, randomFrom, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable, type HistoryRecorder, historyRecorder, verdictText } from 'meldkit/check'
@@ -127,7 +127,8 @@ test.skipIf(!isHere)('what a majority forgot is not answered, unless they take t
   }
 })
 
-// Users of Redis 7 may publish in no channel unless they are let, and a script ends at what it may not: a write that had been accepted was failed.
+// Users of Redis 7 may publish in no channel unless they are let, and a script ends at what it may not: a write that
+// had been accepted was failed.
 test.skipIf(!isHere)('who may not publish can write all the same', async () => {
   const group = await startRedis(names.slice(0, 3))
   const addresses = group.nodes.map(({ address }) => address)

@@ -1,4 +1,5 @@
-// Three processes share a room through a real engine. The one that has the room is killed, or frozen, while clients write and buy.
+// Three processes share a room through a real engine. The one that has the room is killed, or frozen, while clients
+// write and buy.
 
 import { expect, test } from 'vitest'
 import { haveServers } from '../../scripts/servers/programs'

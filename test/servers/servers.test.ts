@@ -1,5 +1,5 @@
-// The servers that tests and `npm run servers` start: they can be killed, stopped and started again with their data, and none outlives
-// who started it.
+// The servers that tests and `npm run servers` start: they can be killed, stopped and started again with their data,
+// and none outlives who started it.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,6 @@
-// A store that applies writes in causal order passes the checkers of causality and sessions under faults of the network;
-// each of the usual mistakes is found by the checker that is there for it, and not by those that must not see it.
+// A store that applies writes in causal order passes the checkers of causality and sessions under faults of the
+// network; each of the usual mistakes is found by the checker that is there for it, and not by those that must not see
+// it.
 
 import {
   checkCausal,

@@ -1,4 +1,5 @@
-// Each kind of fault, alone in a world where nothing else fails: it does what its name says, and is counted when it did.
+// Each kind of fault, alone in a world where nothing else fails: it does what its name says, and is counted when it
+// did.
 
 import {
   type Action,
@@ -42,7 +43,8 @@ const long = { atUs: 200_000, forUs: 500_000 }
 const gaps = (numbers: readonly number[]) =>
   numbers.filter((each, i) => i > 0 && each !== (numbers[i - 1] as number) + 1)
 /** The longest time in which `node` heard nothing of `of`, in turns of talking. */
-const silence = (heard: readonly Heard[] = [], of: string) => Math.max(0, ...from(heard, of).map((each, i, all) => (i === 0 ? 0 : each - (all[i - 1] as number) - 1))) // biome-ignore format: one line
+const silence = (heard: readonly Heard[] = [], of: string) =>
+  Math.max(0, ...from(heard, of).map((each, i, all) => (i === 0 ? 0 : each - (all[i - 1] as number) - 1)))
 const most = 100
 
 describe('messages', () => {
@@ -106,7 +108,11 @@ describe('messages', () => {
   test('replay: after days old messages arrive once more, and all clocks have gone on by those days', () => {
     const { heard, run } = seen([{ atUs: 500_000, kind: 'replay', days: 30 }], { replay: 6000 })
     const days = (each: Heard) => Math.floor(each.wallMs / 86_400_000)
-    const old = heard.n2?.filter((each, i, all) => each.from === 'n1' && all.slice(0, i).some(({ from, said }) => from === 'n1' && said === each.said)) ?? [] // biome-ignore format: one line
+    const old =
+      heard.n2?.filter(
+        (each, i, all) =>
+          each.from === 'n1' && all.slice(0, i).some(({ from, said }) => from === 'n1' && said === each.said),
+      ) ?? []
     expect(old.length).toBeGreaterThan(0)
     expect(old.every(each => days(each) === days(heard.n2?.[0] as Heard) + 30)).toBe(true)
     expect(run.faults.replay).toBeGreaterThanOrEqual(old.length)
@@ -204,16 +210,24 @@ describe('paths', () => {
     ],
   ] as const)('%s: cuts just the paths that it names', (kind, rest, cut, open) => {
     const { heard, run } = seen([{ ...long, kind, ...rest } as unknown as Action])
-    for (const [sender, receiver] of cut) expect([sender, receiver, silence(heard[receiver], sender) >= 45]).toEqual([sender, receiver, true]) // biome-ignore format: one line
-    for (const [sender, receiver] of open) expect([sender, receiver, silence(heard[receiver], sender)]).toEqual([sender, receiver, 0]) // biome-ignore format: one line
+    for (const [sender, receiver] of cut)
+      expect([sender, receiver, silence(heard[receiver], sender) >= 45]).toEqual([sender, receiver, true])
+    for (const [sender, receiver] of open)
+      expect([sender, receiver, silence(heard[receiver], sender)]).toEqual([sender, receiver, 0])
     expect(run.faults).toEqual({ [kind]: 1 })
   })
 
   test('a ring of five: each reaches a majority, no two the same', () => {
     const order = ['n1', 'n2', 'n3', 'n4', 'n5']
-    const run = runSchedule({ ...chatterScenario, nodes: 5 }, { ...quiet, nodes: 5, actions: [{ ...long, kind: 'ring', order }] }, { trace: true }) // biome-ignore format: one line
+    const run = runSchedule(
+      { ...chatterScenario, nodes: 5 },
+      { ...quiet, nodes: 5, actions: [{ ...long, kind: 'ring', order }] },
+      { trace: true },
+    )
     const reached = order.map(id => {
-      const during = run.trace.filter(each => each.kind === 'deliver' && each.node === id && each.atUs > 250_000 && each.atUs < 690_000) // biome-ignore format: one line
+      const during = run.trace.filter(
+        each => each.kind === 'deliver' && each.node === id && each.atUs > 250_000 && each.atUs < 690_000,
+      )
       return [...new Set(during.map(each => (each as { from: string }).from))].sort()
     })
     expect(reached.map(each => each.length)).toEqual([3, 3, 3, 3, 3])

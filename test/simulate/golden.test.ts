@@ -1,4 +1,5 @@
-// Golden seeds on this engine: one in ten of a thousand in `npm test`, and all in `npm run check:engines`, also on others.
+// Golden seeds on this engine: one in ten of a thousand in `npm test`, and all in `npm run check:engines`, also on
+// others.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -62,7 +62,14 @@ describe('persist before you promise', () => {
   })
 
   test('what comes during a write is written next, in one write', () => {
-    const { effects } = ran('n1', [start(), ask(1, { add: 'a' }), ask(2, { add: 'b' }), ask(3, { add: 'c' }), persisted(1), persisted(2)]) // biome-ignore format: one line
+    const { effects } = ran('n1', [
+      start(),
+      ask(1, { add: 'a' }),
+      ask(2, { add: 'b' }),
+      ask(3, { add: 'c' }),
+      persisted(1),
+      persisted(2),
+    ])
     expect(kinds(effects)).toEqual(['timer', 'persist', 'reply', 'persist', 'reply', 'reply'])
   })
 
@@ -135,7 +142,11 @@ describe('a node that forgot and keeps its id', () => {
   })
 
   test('finds itself out, and writes no more', () => {
-    const { effects } = ran('n1', [start(), ask(2, { add: 'b' }), persisted(1), message('n2', before.effects), ask(3, { add: 'c' })], kept) // biome-ignore format: one line
+    const { effects } = ran(
+      'n1',
+      [start(), ask(2, { add: 'b' }), persisted(1), message('n2', before.effects), ask(3, { add: 'c' })],
+      kept,
+    )
     expect(notes(effects)).toEqual(['fork'])
     expect(effects.at(-1)).toMatchObject({ kind: 'reply', outcome: { kind: 'failed' } })
   })
@@ -155,7 +166,10 @@ describe('a node that forgot and keeps its id', () => {
     expect(state.replica.seen).toEqual(longer.state.replica.seen)
     expect(shows(state)).not.toEqual(shows(longer.state))
     const { always } = gossipScenario({ name: 'tags', type: Tags, edits: [{ add: 'a' }], apply: () => undefined })
-    const cluster = new Map([['n1', longer.state], ['n2', state]]) // biome-ignore format: one line
+    const cluster = new Map([
+      ['n1', longer.state],
+      ['n2', state],
+    ])
     expect(always?.(cluster as never, 'n2', 0)).toMatch(/^n2 has seen the same dots as n1/)
   })
 })

@@ -1,5 +1,5 @@
-// The long run: type after type, seed after seed, until the time is up or something is wrong. It ends well only if each kind
-// of fault took effect a thousand times.
+// The long run: type after type, seed after seed, until the time is up or something is wrong. It ends well only if each
+// kind of fault took effect a thousand times.
 
 import { parseArgs } from 'node:util'
 import { allFaults, assertScenario, type FaultKind, type Run } from 'meldkit/simulate'
@@ -59,7 +59,10 @@ for (; Date.now() < until; seed++) {
         if (run.problem !== undefined) giveUp(scenario)
       }
     }
-    const forgetful = scenarioOf(type, seed, { faults: ['rollback', 'amnesia-same-id', 'isolation', ...patience], incarnation: 'kept' }) // biome-ignore format: one line
+    const forgetful = scenarioOf(type, seed, {
+      faults: ['rollback', 'amnesia-same-id', 'isolation', ...patience],
+      incarnation: 'kept',
+    })
     for (const run of runsOf(forgetful, seed, 1)) {
       count(type.name, run)
       if (run.faults.rollback !== undefined || run.faults['amnesia-same-id'] !== undefined)
@@ -73,7 +76,9 @@ for (; Date.now() < until; seed++) {
 console.log(tableOf(counts))
 for (const kind of allFaults) console.log(`${kind.padEnd(16)} ${totalOf(kind)}`)
 console.log(`kept ids that forgot: ${JSON.stringify(fates)}`)
-console.log(`${done.schedules} schedules, ${done.steps} steps, ${done.messages} messages, ${done.operations} operations; next seed ${seed}`) // biome-ignore format: one line
+console.log(
+  `${done.schedules} schedules, ${done.steps} steps, ${done.messages} messages, ${done.operations} operations; next seed ${seed}`,
+)
 const rare = allFaults.filter(kind => totalOf(kind) < effectsMin)
 if (rare.length > 0) {
   console.error(`Less than ${effectsMin} times: ${rare.join(', ')}. Give it more --minutes.`)

@@ -1,5 +1,5 @@
-// The page and the text of a run: everything of the trace is in the picture once, and the marked operations are those of
-// the verdict.
+// The page and the text of a run: everything of the trace is in the picture once, and the marked operations are those
+// of the verdict.
 
 import { Window } from 'happy-dom'
 import { type Run, runText, simulate, type TraceEntry, timelineHtml } from 'meldkit/simulate'
@@ -47,7 +47,8 @@ describe('the page', () => {
     const copies = new Map<string, number>()
     for (const entry of run.trace) {
       if (entry.kind === 'send') copies.set(`m${entry.message}`, copies.get(`m${entry.message}`) ?? 0)
-      if (entry.kind === 'deliver' || entry.kind === 'drop') copies.set(`m${entry.message}`, (copies.get(`m${entry.message}`) ?? 0) + 1) // biome-ignore format: one line
+      if (entry.kind === 'deliver' || entry.kind === 'drop')
+        copies.set(`m${entry.message}`, (copies.get(`m${entry.message}`) ?? 0) + 1)
     }
     const drawn = [...document.querySelectorAll('.sheet .m')].map(group => [
       group.id,
@@ -63,7 +64,9 @@ describe('the page', () => {
     const operations = verdict?.kind === 'violation' ? verdict.operations : []
     expect(document.querySelectorAll('.sheet .o.bad').length).toBe(operations.length)
     for (const [at, operation] of operations.entries()) {
-      expect(textOf(document.querySelector(`#bad${at + 1} title`))).toMatch(new RegExp(`^${operation.process}: ${operation.name}`)) // biome-ignore format: one line
+      expect(textOf(document.querySelector(`#bad${at + 1} title`))).toMatch(
+        new RegExp(`^${operation.process}: ${operation.name}`),
+      )
     }
     expect(document.querySelectorAll('#problem').length).toBe(1)
     expect(textOf(document.querySelector('h1'))).toMatch(/^Violated: .+ \(linearizability\)$/)
@@ -93,7 +96,9 @@ describe('the page', () => {
         [8, timer],
       ])
       const document = parse(timelineHtml(runOf('parted', trace, [])))
-      const lanes = [...document.querySelectorAll('.heads span')].map(head => Number.parseInt(head.getAttribute('style')!.slice(5), 10)) // biome-ignore format: one line
+      const lanes = [...document.querySelectorAll('.heads span')].map(head =>
+        Number.parseInt(head.getAttribute('style')!.slice(5), 10),
+      )
       return [...document.querySelectorAll('.sheet .f.cut .under')].map(wall => {
         return lanes.findIndex(x => x > Number(wall.getAttribute('x')))
       })
@@ -171,7 +176,9 @@ describe('the veil', () => {
       const lane = names.findIndex(each => each.includes(who))
       const click = { bubbles: true, clientX: data.lanes[lane]!, clientY: data.rows[row]! }
       picture.dispatchEvent(new picture.ownerDocument.defaultView!.MouseEvent('click', click))
-      const tops = [...picture.querySelectorAll('.veil')].map(veil => Number.parseFloat(veil.getAttribute('style')!.match(/top: ([\d.]+)/)![1]!)) // biome-ignore format: one line
+      const tops = [...picture.querySelectorAll('.veil')].map(veil =>
+        Number.parseFloat(veil.getAttribute('style')!.match(/top: ([\d.]+)/)![1]!),
+      )
       const expected = names.map(each => {
         const rows = [...known].filter(([name]) => each.includes(name)).map(([, last]) => last)
         return rows.length === 0 ? 0 : data.rows[Math.max(...rows)]! + 10
@@ -183,7 +190,9 @@ describe('the veil', () => {
   })
 })
 
-/** For each step of a node or client the last row of everyone that it can know of: vectors that travel with messages. */
+/**
+ * For each step of a node or client the last row of everyone that it can know of: vectors that travel with messages.
+ */
 function pasts(run: Run) {
   const now = new Map<string, Map<string, number>>()
   const sent = new Map<string, Map<string, number>>()
@@ -197,7 +206,14 @@ function pasts(run: Run) {
     const isClient = entry.kind === 'request' || entry.kind === 'reply'
     const who = isClient ? laneOf(entry.client) : entry.node
     if (who === undefined || entry.kind === 'drop') continue
-    const heard = entry.kind === 'deliver' ? sent.get(`m${entry.message}`) : entry.kind === 'asked' ? sent.get(`q${entry.operation}${who}`) : entry.kind === 'reply' ? sent.get(`a${entry.operation}${entry.node}`) : undefined // biome-ignore format: one line
+    const heard =
+      entry.kind === 'deliver'
+        ? sent.get(`m${entry.message}`)
+        : entry.kind === 'asked'
+          ? sent.get(`q${entry.operation}${who}`)
+          : entry.kind === 'reply'
+            ? sent.get(`a${entry.operation}${entry.node}`)
+            : undefined
     const known = new Map(now.get(who) ?? [])
     for (const [name, last] of heard ?? []) known.set(name, Math.max(last, known.get(name) ?? -1))
     known.set(who, row)

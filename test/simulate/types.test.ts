@@ -1,5 +1,5 @@
-// Every type of the core under every kind of fault: replicas converge, whatever happens on the way. A long run prints how often each
-// kind took effect.
+// Every type of the core under every kind of fault: replicas converge, whatever happens on the way. A long run prints
+// how often each kind took effect.
 
 import { change, emptyContext, replica } from 'meldkit'
 import type { AnySubject } from 'meldkit/laws'
@@ -59,7 +59,15 @@ afterAll(() => {
 
 /** A node makes an edit that all hear of, forgets it, and alone, under its old id, makes another. */
 function forgetting(kind: 'rollback' | 'amnesia-same-id', [first, again]: readonly [unknown, unknown]): Schedule {
-  const ask = (atUs: number, op: unknown): Action => ({ atUs, kind: 'request', client: 0, to: 'n1', request: { kind: 'edit', op }, retries: 0, patienceUs: 1e9 }) // biome-ignore format: one line
+  const ask = (atUs: number, op: unknown): Action => ({
+    atUs,
+    kind: 'request',
+    client: 0,
+    to: 'n1',
+    request: { kind: 'edit', op },
+    retries: 0,
+    patienceUs: 1e9,
+  })
   const crash = { atUs: 2_000_000, node: 'n1', forUs: 1000 }
   const actions: Action[] = [
     ask(10_000, first),
@@ -115,14 +123,16 @@ describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps
         if (run.problem !== undefined) expect(run.problem.kind).toMatch(/check|settle/)
       }
     }
-    // The last two: what nobody else had heard of nobody can miss, and its dots are given again, unnoticed but for clients.
+    // The last two: what nobody else had heard of nobody can miss, and its dots are given again, unnoticed but for
+    // clients.
     expect(['fork', 'noticed', 'no harm', 'unnoticed']).toEqual(expect.arrayContaining(Object.keys(fates)))
     expect(fates.noticed).toBeGreaterThan(0)
   })
 })
 
 describe('a broken type is found', () => {
-  const find = (subject: AnySubject) => simulate(scenarioOf(subject, seed, { faults: patience }), { seeds: 100, shrink: false }).failure?.problem // biome-ignore format: one line
+  const find = (subject: AnySubject) =>
+    simulate(scenarioOf(subject, seed, { faults: patience }), { seeds: 100, shrink: false }).failure?.problem
 
   test('a set whose join forgets removals', () => {
     const forgetful = broken(setFixture, type => ({

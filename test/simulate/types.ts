@@ -63,7 +63,15 @@ export function tableOf(counts: ReadonlyMap<string, Run['faults']>): string {
   const width = Math.max(...[...counts.keys()].map(name => name.length))
   const line = (name: string, cells: readonly (number | string)[]) =>
     [name.padEnd(width), ...cells.map((cell, i) => String(cell).padStart((allFaults[i] as string).length))].join(' ')
-  return [line('', allFaults), ...[...counts].map(([name, row]) => line(name, allFaults.map(kind => row[kind] ?? 0)))].join('\n') // biome-ignore format: one line
+  return [
+    line('', allFaults),
+    ...[...counts].map(([name, row]) =>
+      line(
+        name,
+        allFaults.map(kind => row[kind] ?? 0),
+      ),
+    ),
+  ].join('\n')
 }
 
 /** Adds counts to a row. */

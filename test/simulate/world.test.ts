@@ -1,4 +1,5 @@
-// The world as a whole: runs repeat to the byte, schedules are plain data and shrink, and when faults stop all must finish.
+// The world as a whole: runs repeat to the byte, schedules are plain data and shrink, and when faults stop all must
+// finish.
 
 import { type Machine, ok, type ProtocolEffect, type ProtocolEvent } from 'meldkit'
 import {
@@ -72,7 +73,8 @@ describe('drawing', () => {
   test('faults that are not allowed are not drawn', () => {
     const only = { ...chatterScenario, faults: ['crash', 'loss'] as const }
     const kinds = new Set<string>()
-    for (let seed = 1; seed <= 60; seed++) for (const kind of Object.keys(runSchedule(only, scheduleOf(only, seed)).faults)) kinds.add(kind) // biome-ignore format: one line
+    for (let seed = 1; seed <= 60; seed++)
+      for (const kind of Object.keys(runSchedule(only, scheduleOf(only, seed)).faults)) kinds.add(kind)
     expect([...kinds].sort()).toEqual(['crash', 'loss'])
   })
 
@@ -176,15 +178,27 @@ const probe = (atUs: number) =>
 
 describe('problems', () => {
   test('an invariant that breaks ends the run at that step', () => {
-    const always = (nodes: ReadonlyMap<string, { readonly said: number }>) => ((nodes.get('n2')?.said ?? 0) > 5 ? 'n2 has said too much' : undefined) // biome-ignore format: one line
+    const always = (nodes: ReadonlyMap<string, { readonly said: number }>) =>
+      (nodes.get('n2')?.said ?? 0) > 5 ? 'n2 has said too much' : undefined
     const run = runSchedule({ ...chatterScenario, always }, quiet, { trace: true })
     expect(run.problem).toMatchObject({ kind: 'always', text: 'n2 has said too much', step: run.steps })
     expect(run.trace.at(-1)).toMatchObject({ kind: 'problem', text: 'n2 has said too much' })
   })
 
   test('a machine that throws is a problem of its own, with the node and the event', () => {
-    const frail = { ...chatterScenario, protocol: () => ({ initial: null, step: () => { throw new Error('no') } }) } // biome-ignore format: one line
-    expect(runSchedule(frail, quiet).problem).toMatchObject({ kind: 'throw', text: 'The machine of n1 threw on an event of kind start: Error: no' }) // biome-ignore format: one line
+    const frail = {
+      ...chatterScenario,
+      protocol: () => ({
+        initial: null,
+        step: () => {
+          throw new Error('no')
+        },
+      }),
+    }
+    expect(runSchedule(frail, quiet).problem).toMatchObject({
+      kind: 'throw',
+      text: 'The machine of n1 threw on an event of kind start: Error: no',
+    })
   })
 
   test('messages without end are a problem, not a hang', () => {
@@ -195,7 +209,10 @@ describe('problems', () => {
         step: state => ({ state, effects: [{ kind: 'send', to: id, message: 'again' }] }),
       }),
     }
-    expect(runSchedule(storm, quiet).problem).toMatchObject({ kind: 'settle', text: expect.stringContaining('events before the faults stopped') }) // biome-ignore format: one line
+    expect(runSchedule(storm, quiet).problem).toMatchObject({
+      kind: 'settle',
+      text: expect.stringContaining('events before the faults stopped'),
+    })
   })
 
   test('a check that gives up is counted, and is neither a problem nor a success', () => {
@@ -254,7 +271,9 @@ describe('shrinking', () => {
 describe('many seeds', () => {
   test('the error of assertScenario says what is wrong, shows the run, and how to repeat it', () => {
     const broken = abdScenario('a writer counts by itself')
-    expect(() => assertScenario(broken, { seeds: 100 })).toThrow(/register that a writer counts by itself, seed \d+: [\s\S]*Repeat it with simulate\(scenario, \{ from: \d+, seeds: 1 \}\)/) // biome-ignore format: one line
+    expect(() => assertScenario(broken, { seeds: 100 })).toThrow(
+      /register that a writer counts by itself, seed \d+: [\s\S]*Repeat it with simulate\(scenario, \{ from: \d+, seeds: 1 \}\)/,
+    )
   })
 
   test('reports of two rows add up to the report of both', () => {

@@ -117,7 +117,10 @@ describe('a bounded datum', () => {
     a.price.change(price => price.set(9))
     await pass(1000)
     expect(heard).toEqual([['tooStale', false]])
-    expect(served).toEqual([['tooStale', 'none'], ['tooStale', undefined]]) // biome-ignore format: one line
+    expect(served).toEqual([
+      ['tooStale', 'none'],
+      ['tooStale', undefined],
+    ])
     hub.heal('a', 'b')
     await pass(1000)
     expect(heard.at(-1)).toEqual(['fresh', 9])

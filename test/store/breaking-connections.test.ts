@@ -1,4 +1,5 @@
-// Thirty clients of two servers write while connections break and servers restart from their disks: all have the same in the end.
+// Thirty clients of two servers write while connections break and servers restart from their disks: all have the same
+// in the end.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// Photos and files as values of a store: they arrive as they are, with few bytes around them, and come back from the disk.
+// Photos and files as values of a store: they arrive as they are, with few bytes around them, and come back from the
+// disk.
 
 import { causal, eventual, list, lwwMap, lwwRegister, quorum, register, strong, weak } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'

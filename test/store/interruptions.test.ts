@@ -1,4 +1,5 @@
-// A write is interrupted at each millisecond of its course, and a store restarts in each possible way: nothing is lost or done twice.
+// A write is interrupted at each millisecond of its course, and a store restarts in each possible way: nothing is lost
+// or done twice.
 
 import type { Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'

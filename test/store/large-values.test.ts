@@ -1,4 +1,5 @@
-// Everything that a change accepts arrives, however much it is; what cannot arrive is refused and named. The rest goes on.
+// Everything that a change accepts arrives, however much it is; what cannot arrive is refused and named. The rest goes
+// on.
 
 import { causal, eventual, lwwMap, pnCounter, quorum, register, richText, strong, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

@@ -1,4 +1,5 @@
-// What a store releases when it closes, when a peer leaves and when a listener unsubscribes. `withStores` also checks the timers.
+// What a store releases when it closes, when a peer leaves and when a listener unsubscribes. `withStores` also checks
+// the timers.
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'

@@ -1,4 +1,5 @@
-// A field and a store hold no more than their limits say, whoever makes a change; what is there already stays and can be removed.
+// A field and a store hold no more than their limits say, whoever makes a change; what is there already stays and can
+// be removed.
 
 import { addWinsSet, causal, eventual, list, lwwMap, pnCounter, quorum, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -155,16 +156,35 @@ describe('a store that holds more than its limits', () => {
 describe('a change of a peer without limits', () => {
   const attacks: [string, (store: Opened, i: number) => void, RegExp][] = [
     ['equal letters', store => store.notes.change(notes => notes.insert(0, letters(60_000))), /"notes"/],
-    ['entries', (store, i) => store.files.change(files => { for (let j = 0; j < 500; j++) files.set(`${i} ${j}`, '') }), /"files"/], // biome-ignore format: one line
+    [
+      'entries',
+      (store, i) =>
+        store.files.change(files => {
+          for (let j = 0; j < 500; j++) files.set(`${i} ${j}`, '')
+        }),
+      /"files"/,
+    ],
     ['numbers', store => store.rows.change(rows => rows.insert(0, ...Array.from({ length: 5000 }, () => 1))), /"rows"/],
-    ['elements', (store, i) => store.tags.change(tags => { for (let j = 0; j < 500; j++) tags.add(`${i} ${j}`) }), /"tags"/], // biome-ignore format: one line
+    [
+      'elements',
+      (store, i) =>
+        store.tags.change(tags => {
+          for (let j = 0; j < 500; j++) tags.add(`${i} ${j}`)
+        }),
+      /"tags"/,
+    ],
   ]
 
   test.each(attacks)('is rejected where it does not fit: %s', async (_, attack, field) => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const onRefused = vi.fn()
     const server = await start({ replica: 'server', limits, onRefused, peers: [hub.transport('server')] })
-    const client = await start({ replica: 'client', limits: unlimited, onRefused: () => {}, peers: [hub.transport('client')] }) // biome-ignore format: one line
+    const client = await start({
+      replica: 'client',
+      limits: unlimited,
+      onRefused: () => {},
+      peers: [hub.transport('client')],
+    })
     await client.synced()
     for (let i = 0; i < 20; i++) attack(client, i)
     await until(() => onRefused.mock.calls.length > 0)
@@ -176,7 +196,12 @@ describe('a change of a peer without limits', () => {
   test('is rejected where it names more writers than a store takes, which can write itself all the same', async () => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const onRefused = vi.fn()
-    const server = await start({ replica: 'server', limits: { writersMax: 50 }, onRefused, peers: [hub.transport('server')] }) // biome-ignore format: one line
+    const server = await start({
+      replica: 'server',
+      limits: { writersMax: 50 },
+      onRefused,
+      peers: [hub.transport('server')],
+    })
     const client = await start({ replica: 'client', onRefused: () => {}, peers: [hub.transport('client')] })
     await client.synced()
     client.import(await ofManyWriters(60))
@@ -194,7 +219,13 @@ describe('a change of a peer without limits', () => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const data = { set: quorum(addWinsSet<string>()) }
     const at = async (name: string, options: StoreOptions) => {
-      const store = await open(data, { replica: name, members: ['server'], peers: [hub.transport(name)], sync: quick, ...options }) // biome-ignore format: one line
+      const store = await open(data, {
+        replica: name,
+        members: ['server'],
+        peers: [hub.transport(name)],
+        sync: quick,
+        ...options,
+      })
       opened.push(store)
       return store
     }

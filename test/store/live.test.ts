@@ -116,7 +116,10 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
   )
 })
 
-/** The law: once the network is quiet, a value that is called current is the last acknowledged one, or newer. Counts the others. */
+/**
+ * The law: once the network is quiet, a value that is called current is the last acknowledged one, or newer. Counts the
+ * others.
+ */
 async function outdatedReads(stores: Stores, field: keyof typeof fields, seed: number, options: StoreOptions = {}) {
   const all = await stores.openMembers(() => options)
   const readers = [...all, await stores.open('p', options), await stores.open('q', options)]

@@ -225,7 +225,10 @@ test(
     await stores.wait(Promise.all([a.close(), b.close()]))
     const again = [await stores.open('a', { members }), await stores.open('b', { members })] as const
     await stores.pass(10_000)
-    expect([recovering(c), await read(stores, c)]).toEqual([['a', 'b'], [undefined, undefined]]) // biome-ignore format: one line
+    expect([recovering(c), await read(stores, c)]).toEqual([
+      ['a', 'b'],
+      [undefined, undefined],
+    ])
     await again[0].members.acceptLoss()
     await stores.pass(10_000)
     expect([recovering(c), await read(stores, again[1])]).toEqual([[], [4, 4]])

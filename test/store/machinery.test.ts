@@ -151,7 +151,9 @@ describe('waits', () => {
     const bound = { what: 'questions', most: 3 }
     const ended: string[] = []
     const ask = (name: string, of = bound, check = () => undefined as Outcome<string> | undefined) =>
-      void all.wait({ check, over: failed, bound: of }).then(outcome => ended.push(`${name}: ${outcome.kind === 'failed' ? outcome.reason : ''}`)) // biome-ignore format: one line
+      void all
+        .wait({ check, over: failed, bound: of })
+        .then(outcome => ended.push(`${name}: ${outcome.kind === 'failed' ? outcome.reason : ''}`))
     ask('other', { what: 'others', most: 1 })
     for (const name of ['first', 'second', 'third']) ask(name)
     ask('known', bound, () => ok('known'))

@@ -29,7 +29,9 @@ async function enter(name: string, options: Partial<StoreOptions> = {}): Promise
   return store
 }
 
-/** A tab, and a friend who sees it. `soon` waits until something holds, while no more than two seconds pass for them. */
+/**
+ * A tab, and a friend who sees it. `soon` waits until something holds, while no more than two seconds pass for them.
+ */
 async function tabAndFriend(options: Partial<StoreOptions> = {}) {
   const hub = inProcessHub({ reconnectMs: 2 })
   const { page, say, count } = fakePage()

@@ -1,4 +1,5 @@
-// Clients that can read some fields, with real stores: what they get of each guarantee, which bytes pass by, and permissions that change.
+// Clients that can read some fields, with real stores: what they get of each guarantee, which bytes pass by, and
+// permissions that change.
 
 import { addWinsSet, bounded, causal, eventual, lwwRegister, quorum, register, session, strong, weak } from 'meldkit'
 import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'

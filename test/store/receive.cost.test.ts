@@ -7,7 +7,10 @@ import { open } from '../../src/store/index'
 import { stepsOfAsync } from '../support/steps'
 import { ownTime } from './support'
 
-/** For each store its own type, as in processes of their own: how much one takes is remembered of the store that was busy last. */
+/**
+ * For each store its own type, as in processes of their own: how much one takes is remembered of the store that was
+ * busy last.
+ */
 const schema = () => ({ notes: eventual({ ...text() }) })
 
 /** A server and its clients, whose frames wait while `isHeld`. */
@@ -69,7 +72,10 @@ async function room(count: number) {
   }
 }
 
-/** The steps of a letter at the server and the client that typed it, the steps at all other clients, and the bytes for each of them. */
+/**
+ * The steps of a letter at the server and the client that typed it, the steps at all other clients, and the bytes for
+ * each of them.
+ */
 async function costWith(clients: number) {
   const { pass, type, deliver, last, bytes, end } = await room(clients)
   await type()

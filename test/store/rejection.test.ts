@@ -41,7 +41,14 @@ function shop(
 const shown = (store: Shop) => {
   const { cart, chat, likes, badges, tasks, locked, rules } = store
   const sets = [cart.value, badges.value].map(set => [...set].sort())
-  return { sets, chat: chat.value, likes: likes.value, tasks: Object.fromEntries(tasks.value), locked: locked.value, rules: rules.value } // biome-ignore format: one line
+  return {
+    sets,
+    chat: chat.value,
+    likes: likes.value,
+    tasks: Object.fromEntries(tasks.value),
+    locked: locked.value,
+    rules: rules.value,
+  }
 }
 const isSame = (...stores: readonly Shop[]) => new Set(stores.map(store => JSON.stringify(shown(store)))).size === 1
 

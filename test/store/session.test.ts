@@ -34,7 +34,14 @@ function world(...members: string[]) {
     async open(name: string, options: Partial<StoreOptions> = {}) {
       const storage = storages.get(name) ?? memoryStorage(name)
       storages.set(name, storage)
-      const store = await open(schema, { replica: name, members, peers: [hub.transport(name)], storage, sync: quick, ...options }) // biome-ignore format: one line
+      const store = await open(schema, {
+        replica: name,
+        members,
+        peers: [hub.transport(name)],
+        storage,
+        sync: quick,
+        ...options,
+      })
       opened.push(store)
       return store
     },
@@ -58,7 +65,10 @@ describe('a session', () => {
     for (let i = 0; i < 10_005; i++) void b.profile.read({ token }).then(outcome => outcomes.push(outcome))
     await pause()
     expect(outcomes).toHaveLength(5)
-    expect(outcomes[0]).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/This replica lacks changes .* 10000 session reads wait/) }) // biome-ignore format: one line
+    expect(outcomes[0]).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/This replica lacks changes .* 10000 session reads wait/),
+    })
   })
 
   test('reads its own write on another server, once it is there', async () => {
@@ -135,7 +145,12 @@ describe('a session', () => {
   test('that got answers from two servers has seen what both had', async () => {
     const { hub, open } = world('a', 'b', 'c')
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
-    for (const [one, other] of [['a', 'b'], ['a', 'c'], ['b', 'c']] as const) hub.cut(one, other) // biome-ignore format: one line
+    for (const [one, other] of [
+      ['a', 'b'],
+      ['a', 'c'],
+      ['b', 'c'],
+    ] as const)
+      hub.cut(one, other)
     const tokens = [a, b].map((store, i) => store.posts.change(posts => posts.add(`${i}`)).token)
     const both = joinTokens(tokens[0]!, tokens[1]!)
     hub.heal('a', 'c')

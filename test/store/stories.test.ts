@@ -1,4 +1,5 @@
-// Stories of several stores over in-process transports: what an application sees of sync, receipts, strong data and status.
+// Stories of several stores over in-process transports: what an application sees of sync, receipts, strong data and
+// status.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'

@@ -1,4 +1,5 @@
-// The warning of a strong change whose function reads a weaker value: for which reads it is logged, how often, and when it is not.
+// The warning of a strong change whose function reads a weaker value: for which reads it is logged, how often, and when
+// it is not.
 
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { memoryEngine } from '../../src/adapters/engine/memory'

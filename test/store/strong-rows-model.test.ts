@@ -125,7 +125,12 @@ async function violations(world: World, seed: number, group = 'hall'): Promise<s
         await world.pass(below(300))
         disk.crash()
         disk.release()
-        await world.wait(stores.get(other)!.close().catch(() => {})) // biome-ignore format: one line
+        await world.wait(
+          stores
+            .get(other)!
+            .close()
+            .catch(() => {}),
+        )
         await start(other)
       }
       await world.pass(below(1000))

@@ -126,7 +126,13 @@ test('a store connects with a token that it renews, from a second tab, too, and 
     authorize: (_, hello) => checkToken(secret, hello),
   })
   const storage = memoryStorage()
-  const tokens = [() => 'old', () => null as never, () => { throw new Error('offline') }] // biome-ignore format: one line
+  const tokens = [
+    () => 'old',
+    () => null as never,
+    () => {
+      throw new Error('offline')
+    },
+  ]
   const token = await issueToken(secret, { name: 'ann:phone', expiresIn: '1h' })
   const options = {
     onRefused: () => {},

@@ -1,4 +1,5 @@
-// Access control where more than one server is there: rejected changes go, and everything else arrives everywhere, once.
+// Access control where more than one server is there: rejected changes go, and everything else arrives everywhere,
+// once.
 
 import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { open, type Store, type StoreOptions } from 'meldkit/store'

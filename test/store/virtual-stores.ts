@@ -63,7 +63,10 @@ function storesIn(time: VirtualTime) {
 
 export type Stores = ReturnType<typeof storesIn>
 
-/** Wraps the body of a test. Afterwards it closes all stores, and checks that they keep no process alive and fall silent. */
+/**
+ * Wraps the body of a test. Afterwards it closes all stores, and checks that they keep no process alive and fall
+ * silent.
+ */
 export const withStores = <Args extends unknown[]>(body: (stores: Stores, ...args: Args) => Promise<void>) =>
   inVirtualTime<Args>(async (time, ...args) => {
     // An import takes real time, during which virtual time would run ahead.

@@ -1,5 +1,6 @@
 /**
- * The effects of a machine whose network is simulated, and loses messages. One message to many peers is for reliable connections only.
+ * The effects of a machine whose network is simulated, and loses messages. One message to many peers is for reliable
+ * connections only.
  */
 export function lossy<E extends { readonly kind: string }>(
   effects: readonly E[],

@@ -1,5 +1,6 @@
-// Vitest reads each imported name through a getter of a dictionary object, on every call. That takes a quarter of the time of
-// simulations and laws. No module of src/ reassigns an export, so the getters can be replaced with values once it has run.
+// Vitest reads each imported name through a getter of a dictionary object, on every call. That takes a quarter of the
+// time of simulations and laws. No module of src/ reassigns an export, so the getters can be replaced with values once
+// it has run.
 
 import type { Plugin } from 'vitest/config'
 

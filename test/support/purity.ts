@@ -1,5 +1,6 @@
 // The rules of purity, as functions from sources to complaints; test/purity.test.ts runs them on src/ and on small bad
-// sources. What depends on the moment, the machine or the locale would make replicas differ, so it comes in as an argument.
+// sources. What depends on the moment, the machine or the locale would make replicas differ, so it comes in as an
+// argument.
 
 import ts from 'typescript'
 import { place, type Source, walk } from './source'

@@ -1,8 +1,9 @@
-// Counts work instead of measuring time: how often functions, loops and branches of src/ are run, as V8 counts them for coverage. The
-// count is the same on every machine. What engines do inside a built-in, such as copying an array, counts as nothing.
+// Counts work instead of measuring time: how often functions, loops and branches of src/ are run, as V8 counts them for
+// coverage. The count is the same on every machine. What engines do inside a built-in, such as copying an array, counts
+// as nothing.
 //
-// V8 counts blocks of what is compiled after it was told to, so the files that use this (`*.cost.test.ts`) are a project of
-// their own, which loads this file before src/.
+// V8 counts blocks of what is compiled after it was told to, so the files that use this (`*.cost.test.ts`) are a
+// project of their own, which loads this file before src/.
 
 import { type Profiler, Session } from 'node:inspector'
 

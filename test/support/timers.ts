@@ -1,4 +1,5 @@
-// Timers that a test looks for, by how long they run. All others of the process, which other files may have left, are not touched.
+// Timers that a test looks for, by how long they run. All others of the process, which other files may have left, are
+// not touched.
 
 import { vi } from 'vitest'
 

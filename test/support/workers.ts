@@ -2,10 +2,16 @@
 
 import { Worker } from 'node:worker_threads'
 
-/** Those without work, kept for the next: a new one would compile everything once more. They do not keep the process alive. */
+/**
+ * Those without work, kept for the next: a new one would compile everything once more. They do not keep the process
+ * alive.
+ */
 const idle: Worker[] = []
 
-/** Gives jobs to workers that run `program` until there are no more, or `take` says that it is enough. Each job is answered by one result. */
+/**
+ * Gives jobs to workers that run `program` until there are no more, or `take` says that it is enough. Each job is
+ * answered by one result.
+ */
 export async function share<Job, Result>(
   program: URL,
   jobs: Iterator<Job>,

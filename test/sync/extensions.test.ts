@@ -19,7 +19,8 @@ const missing = new Error('The extension is not loaded.')
 /**
  * Makes machines that load extensions as a store does, each node for itself, and lists what made them load.
  *
- * @param isEveryStep claims that all is loaded, so that nothing is postponed, but throws at each getter's first call in every step.
+ * @param isEveryStep claims that all is loaded, so that nothing is postponed, but throws at each getter's first call in
+ * every step.
  */
 function onDemand(isEveryStep = false) {
   const loads: string[] = []

@@ -1,4 +1,5 @@
-// Peers that are far behind, in the simulator: large states travel in fragments, or only where they differ, under every fault.
+// Peers that are far behind, in the simulator: large states travel in fragments, or only where they differ, under every
+// fault.
 
 import { replica } from 'meldkit'
 import { assertScenario, type FaultKind } from 'meldkit/simulate'

@@ -1,4 +1,5 @@
-// Large states in parts: whatever the order in which they come, they are put together beside the replica to just what was sent.
+// Large states in parts: whatever the order in which they come, they are put together beside the replica to just what
+// was sent.
 
 import {
   type AnyCrdt,

@@ -43,7 +43,10 @@ test('a member acknowledges what it has saved while the handshakes were under wa
   expect(net.state('bob').peers.get('ann')?.saved).toEqual(versionOf(net.replica('ann').seen))
 })
 
-/** A server with one client, and a function that makes some changes at intervals. That returns how far the client was behind at most. */
+/**
+ * A server with one client, and a function that makes some changes at intervals. That returns how far the client was
+ * behind at most.
+ */
 function streaming(isOnlySource = true) {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
   net.start('client')

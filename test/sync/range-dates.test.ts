@@ -1,4 +1,5 @@
-// Answers of a range comparison announce dates with a mark of their own, at which releases of 0.1 wait for their update.
+// Answers of a range comparison announce dates with a mark of their own, at which releases of 0.1 wait for their
+// update.
 
 import { change, lwwMap, openStruct, replica } from 'meldkit'
 import type { Storable } from 'meldkit/rows'

@@ -1,4 +1,5 @@
-// Versions that find out where they differ: the one that asks comes to hold the other's version exactly, whatever the type.
+// Versions that find out where they differ: the one that asks comes to hold the other's version exactly, whatever the
+// type.
 
 import {
   type AnyCrdt,
@@ -63,7 +64,11 @@ test('bytes among the values are found like all else', () => {
     title.set('tea')
   })
   const [bob] = change(Album, replica(Album, 'bob', alice), ({ photos }) => photos.set('new', Uint8Array.of(1)))
-  for (const [own, other] of [[alice, bob], [bob, alice], [replica(Album, 'cy'), bob]] as const) // biome-ignore format: one line
+  for (const [own, other] of [
+    [alice, bob],
+    [bob, alice],
+    [replica(Album, 'cy'), bob],
+  ] as const)
     expect(same(Album, findOut(Album, own, other).theirs as Delta<typeof Album>, other)).toBe(true)
 })
 

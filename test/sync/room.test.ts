@@ -9,7 +9,8 @@ import { decode } from '../../src/replica/encode'
 const Doc = openStruct({ map: lwwMap<string>(), notes: text(), rows: list<null>(), tags: addWinsSet<number>() })
 const room = { bytes: 1_000_000, option: 'limits.storeBytesMax' }
 const limits = () => limitsOf({ limits: {}, room })
-const sizeOf = (count: number, fill: (doc: Edit, count: number) => void) => encode(Doc, change(Doc, replica(Doc, 'alice'), doc => fill(doc, count))[0]) // biome-ignore format: one line
+const sizeOf = (count: number, fill: (doc: Edit, count: number) => void) =>
+  encode(Doc, change(Doc, replica(Doc, 'alice'), doc => fill(doc, count))[0])
 type Edit = Parameters<Parameters<typeof change<typeof Doc>>[2]>[0]
 
 test.each<[string, string, number, (doc: Edit, count: number) => void]>([

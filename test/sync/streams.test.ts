@@ -14,8 +14,11 @@ const changesIn = (letters: readonly Letter[]): Changes[] =>
   letters.flatMap(({ message }) => (message.kind === 'changes' ? [message] : []))
 const acksIn = (letters: readonly Letter[]): Ack[] =>
   letters.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
-const like = (net: { change: (name: string, recipe: (likes: { increment: (by: number) => unknown }) => unknown) => unknown }, name = 'alice', by = 1) =>
-  net.change(name, likes => likes.increment(by)) // biome-ignore format: one line
+const like = (
+  net: { change: (name: string, recipe: (likes: { increment: (by: number) => unknown }) => unknown) => unknown },
+  name = 'alice',
+  by = 1,
+) => net.change(name, likes => likes.increment(by))
 
 function pair(delivery: 'causal' | 'arrival' = 'causal', options: Parameters<typeof network<typeof Likes>>[3] = {}) {
   const net = network(Likes, ['alice', 'bob'], delivery, options)

@@ -1,4 +1,5 @@
-// What a WebSocket does when the browser tells of the network: it connects at once, and believes nothing that it has not seen.
+// What a WebSocket does when the browser tells of the network: it connects at once, and believes nothing that it has
+// not seen.
 
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'

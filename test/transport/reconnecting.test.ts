@@ -1,4 +1,5 @@
-// Every transport, in virtual time: when it reconnects, and that neither lost connections nor a stop leave anything behind.
+// Every transport, in virtual time: when it reconnects, and that neither lost connections nor a stop leave anything
+// behind.
 
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { inProcessHub } from 'meldkit/transport/in-process'

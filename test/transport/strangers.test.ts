@@ -1,4 +1,5 @@
-// What strangers can do to a WebSocket server before they are one of its clients: nothing that ends the process, or keeps it from ending.
+// What strangers can do to a WebSocket server before they are one of its clients: nothing that ends the process, or
+// keeps it from ending.
 
 import { EventEmitter } from 'node:events'
 import { createServer } from 'node:http'

@@ -57,7 +57,10 @@ export interface Ends {
 
 const numbered = (i: number, length = 5) => new Uint8Array(length).fill(i)
 
-/** Frames pass whole and in order, both ways; a closing is told to both with its reason; a lost connection is made again. */
+/**
+ * Frames pass whole and in order, both ways; a closing is told to both with its reason; a lost connection is made
+ * again.
+ */
 export async function behavesAsTransport({ a, b, end }: Ends, { saysReasons = true } = {}): Promise<void> {
   const [ours, theirs] = [recordingHost('a'), recordingHost('b')]
   const stops = [await a.start(ours.host), await b.start(theirs.host)]

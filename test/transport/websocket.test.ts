@@ -1,5 +1,5 @@
-// WebSockets among strangers: garbage, floods, slow clients, half-open connections, servers that restart. What one client does
-// is not felt by another.
+// WebSockets among strangers: garbage, floods, slow clients, half-open connections, servers that restart. What one
+// client does is not felt by another.
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
-// What an editor shows: types that a person can read where the pointer rests on a name, and errors that say how to correct a mistake.
+// What an editor shows: types that a person can read where the pointer rests on a name, and errors that say how to
+// correct a mistake.
 
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'

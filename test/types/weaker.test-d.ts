@@ -1,4 +1,5 @@
-// Values of handles have plain types, so ordinary code compiles. Programs that use the marks of earlier releases still do.
+// Values of handles have plain types, so ordinary code compiles. Programs that use the marks of earlier releases still
+// do.
 
 import { useState } from 'react'
 import { describe, expectTypeOf, test } from 'vitest'

@@ -1,5 +1,5 @@
-// What the shell and the adapters use of the platform, and what browsers and Node have alike; src/ is compiled without the
-// types of either. What only one of them has, an adapter looks up itself and says what it needs of it.
+// What the shell and the adapters use of the platform, and what browsers and Node have alike; src/ is compiled without
+// the types of either. What only one of them has, an adapter looks up itself and says what it needs of it.
 
 declare function setTimeout(run: () => void, afterMs: number): unknown
 declare function clearTimeout(timer: unknown): void

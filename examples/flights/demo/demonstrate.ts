@@ -12,8 +12,8 @@ export interface Demonstration {
 }
 
 /**
- * Runs it. A condition that does not come true within `patienceMs` counts as a broken promise; east waits `offlineWaitMs` for the others while it
- * is offline.
+ * Runs it. A condition that does not come true within `patienceMs` counts as a broken promise; east waits
+ * `offlineWaitMs` for the others while it is offline.
  */
 export async function demonstrate(
   { stores, cut, heal }: Pick<Replicas, 'stores' | 'cut' | 'heal'>,

@@ -1,4 +1,5 @@
-// `npm start` without options: shows in seconds what each guarantee does while a replica is offline, then where to try it in a browser.
+// `npm start` without options: shows in seconds what each guarantee does while a replica is offline, then where to try
+// it in a browser.
 
 import { readRegions } from '../airports'
 import type { Flight } from '../flight'

@@ -1,4 +1,5 @@
-// Three replicas for the short run: stores with LevelDB on disk, connected by WebSocket. The connections of east can be cut.
+// Three replicas for the short run: stores with LevelDB on disk, connected by WebSocket. The connections of east can be
+// cut.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,5 @@
-// What each guarantee does while east is offline, and after it has reconnected. Every number and every word about an outcome comes from
-// what the stores returned.
+// What each guarantee does while east is offline, and after it has reconnected. Every number and every word about an
+// outcome comes from what the stores returned.
 
 import type { Duration, Guarantee, Outcome, SessionToken } from 'meldkit'
 import { type Region, regions } from '../regions'

@@ -1,4 +1,5 @@
-// A dispatcher's tablet logs departures offline and reloads before it reaches its server. The server rejects one of the entries.
+// A dispatcher's tablet logs departures offline and reloads before it reaches its server. The server rejects one of the
+// entries.
 
 import { addWinsSet, eventual, pnCounter } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

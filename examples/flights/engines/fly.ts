@@ -1,4 +1,5 @@
-// `npm run flights -- --engines`: the same schema and the same work as the full run, on real servers in place of peers. Servers are killed, too.
+// `npm run flights -- --engines`: the same schema and the same work as the full run, on real servers in place of peers.
+// Servers are killed, too.
 
 import { postgresStrong } from 'meldkit/engine/postgres'
 import pg from 'pg'
@@ -18,7 +19,10 @@ import { missingText, type Servers, startServers } from './servers'
 import { troubleFor } from './trouble'
 import { worldOn } from './world'
 
-/** So many of the 20,000 flights: each gate is agreed on by three etcd servers, and ten others share the machine with them. */
+/**
+ * So many of the 20,000 flights: each gate is agreed on by three etcd servers, and ten others share the machine with
+ * them.
+ */
 export const flightsMost = 3000
 
 /** Prints what came of it, and gives the exit code. */

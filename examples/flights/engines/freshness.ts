@@ -1,5 +1,6 @@
-// Whether the delay figures were as young as they were called, over a stream: what counts is when a batch was in the stream, not when it was on
-// its writer's disk. A replica that is cut off sends nothing, and what it holds makes nobody else's figures old.
+// Whether the delay figures were as young as they were called, over a stream: what counts is when a batch was in the
+// stream, not when it was on its writer's disk. A replica that is cut off sends nothing, and what it holds makes nobody
+// else's figures old.
 
 import { type FiguresRun, figuresOf } from '../figures'
 import type { Batch, Begins, World } from '../messages'
@@ -37,7 +38,11 @@ export function freshnessBy(ask: World['ask']): Freshness {
     while (open[region].length > 0) {
       await new Promise(resolve => setTimeout(resolve, askMs))
       const these = [...open[region]]
-      const safety = await ask(region, 'safety', these.flatMap(({ operations }) => operations)) // biome-ignore format: one line
+      const safety = await ask(
+        region,
+        'safety',
+        these.flatMap(({ operations }) => operations),
+      )
       if (safety === undefined || safety.all < safety.changes) continue
       open[region].splice(0, these.length)
       for (const { batch } of these) figures.saved(batch, Date.now())

@@ -1,5 +1,5 @@
-// The ledger: a flight's region pays the region where it lands for the gate. A payment changes two accounts at once, so it is kept in
-// PostgreSQL, by a clerk for each region.
+// The ledger: a flight's region pays the region where it lands for the gate. A payment changes two accounts at once, so
+// it is kept in PostgreSQL, by a clerk for each region.
 
 import { type OperationId, register, strong } from 'meldkit'
 import { open, type Store, type StrongEngine } from 'meldkit/store'

@@ -1,4 +1,5 @@
-// The servers of `npm start -- --engines`, and how the replicas reach them: west and central directly, east through links that can be cut.
+// The servers of `npm start -- --engines`, and how the replicas reach them: west and central directly, east through
+// links that can be cut.
 
 import { introduceRedis } from 'meldkit/engine/redis'
 import { type EtcdCluster, startEtcd } from '../../../scripts/servers/etcd'
@@ -39,7 +40,10 @@ export function missingText(lacking: readonly Kind[]): string | undefined {
   return `--engines: cannot find ${lacking.join(', ')}. On Debian, run: apt-get install ${from.join(' ')}`
 }
 
-/** Starts three etcd, three NATS, three Redis, a memcached and a PostgreSQL. They end with this process, however it ends. */
+/**
+ * Starts three etcd, three NATS, three Redis, a memcached and a PostgreSQL. They end with this process, however it
+ * ends.
+ */
 export async function startServers(): Promise<Servers> {
   const groups: ServerGroup[] = []
   const links: Link[] = []

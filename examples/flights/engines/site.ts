@@ -1,4 +1,5 @@
-// One replica on engines. It has no peers: what others write comes through servers, each datum through the one that can keep its guarantee.
+// One replica on engines. It has no peers: what others write comes through servers, each datum through the one that can
+// keep its guarantee.
 
 import { register, strong } from 'meldkit'
 import { etcd } from 'meldkit/engine/etcd'
@@ -18,8 +19,8 @@ const enginesAt = ({ etcd: hosts, nats, memcached: caches }: Addresses) => ({
 })
 
 /**
- * Quorum data needs replicas that are connected to each other, and these are not. So the briefing is on three Redis servers, of which two must
- * agree.
+ * Quorum data needs replicas that are connected to each other, and these are not. So the briefing is on three Redis
+ * servers, of which two must agree.
  */
 const openBriefing = (replica: string, { redis }: Addresses) =>
   open({ briefing: strong(register('')) }, { replica, store: 'briefing', engine: { strong: redisStrong(redis) } })

@@ -72,7 +72,10 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
 /** After a death NATS takes some seconds for an election, on a busy machine many. */
 const patienceMs = 60_000
 
-/** Replicas without peers do not hear how much others have, so their bytes are compared until they are equal; less often the longer it takes. */
+/**
+ * Replicas without peers do not hear how much others have, so their bytes are compared until they are equal; less often
+ * the longer it takes.
+ */
 async function settled(lookAt: (region: Region) => Promise<Look | undefined>, who: readonly Region[]) {
   const until = performance.now() + patienceMs
   for (let pauseMs = 50; performance.now() < until; pauseMs = Math.min(2 * pauseMs, 1000)) {

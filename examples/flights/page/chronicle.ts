@@ -2,7 +2,10 @@
 
 import type { Region } from '../regions'
 
-/** What can happen. `cut`: a link of the replica is cut; `stale`: its delay figures are stale; `wait`: the user waits there. */
+/**
+ * What can happen. `cut`: a link of the replica is cut; `stale`: its delay figures are stale; `wait`: the user waits
+ * there.
+ */
 export type Kind = 'down' | 'cut' | 'stale' | 'wait' | 'assigned' | 'refused' | 'failed' | 'unknown' | 'back'
 
 /** One thing that happened. */

@@ -1,4 +1,5 @@
-// What is done at each replica: tasks are written, positions said, the briefing is written in turn, and what has to be asked for is read.
+// What is done at each replica: tasks are written, positions said, the briefing is written in turn, and what has to be
+// asked for is read.
 
 import type { Outcome } from 'meldkit'
 import type { Batch } from '../messages'

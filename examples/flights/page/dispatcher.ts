@@ -1,5 +1,5 @@
-// One dispatcher, who works at one replica and then at another. A token goes with him: where something is missing that he has seen, he
-// waits, and nothing that he saw disappears.
+// One dispatcher, who works at one replica and then at another. A token goes with him: where something is missing that
+// he has seen, he waits, and nothing that he saw disappears.
 
 import { joinTokens, type SessionToken } from 'meldkit'
 import { type Region, regions } from '../regions'

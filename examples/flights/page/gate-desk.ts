@@ -1,4 +1,5 @@
-// The gates of a few busy airports: who departs for one of them asks for a gate there, and leaves it some time after the landing.
+// The gates of a few busy airports: who departs for one of them asks for a gate there, and leaves it some time after
+// the landing.
 
 import type { OperationId } from 'meldkit'
 import type { AskOptions } from 'meldkit/store'
@@ -77,8 +78,8 @@ export function gateDesk(
     if (at === undefined) return true
     const options: AskOptions = operation === undefined ? { deadline } : { deadline, operation }
     const outcome = await changeGate(at, { gate, flight: number, isLeaving }, options)
-    // Resumed once: when this replica has done another there since, nobody will ever know. Then it is asked anew, which does nothing twice, and
-    // ends the one before.
+    // Resumed once: when this replica has done another there since, nobody will ever know. Then it is asked anew, which
+    // does nothing twice, and ends the one before.
     request.operation = outcome.kind === 'unknown' && operation === undefined ? outcome.operation : undefined
     const isInDoubt = request.answer === 'unknown' && operation === undefined
     if (outcome.kind === 'failed' && isInDoubt) return true

@@ -1,4 +1,5 @@
-// The map of one replica: airports as large as the flights that it has counted there, and the aircraft of which it has heard.
+// The map of one replica: airports as large as the flights that it has counted there, and the aircraft of which it has
+// heard.
 
 import { endsOf } from '../aircraft'
 import { type Region, regions } from '../regions'

@@ -1,4 +1,5 @@
-// Death for a store that shares a process with others: its connections end, its storage is free, and nothing that it still does gets out.
+// Death for a store that shares a process with others: its connections end, its storage is free, and nothing that it
+// still does gets out.
 
 import type { MemoryStorage } from 'meldkit/storage/memory'
 import type { Storage, Transport } from 'meldkit/store'

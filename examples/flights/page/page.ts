@@ -13,8 +13,8 @@ const [tickMs, showMs] = [100, 250]
 /** Nothing is made up for in one leap. */
 const leapMsMax = 250
 /**
- * A tab in the background is woken once a second or less, and so late answers would look like a cut. Its time stands still, until the stores
- * have heard each other again.
+ * A tab in the background is woken once a second or less, and so late answers would look like a cut. Its time stands
+ * still, until the stores have heard each other again.
  */
 const wakeMs = 1500
 /** Minutes of the records in a second. */

@@ -1,4 +1,5 @@
-// What a replica's panel says, as data: a row for each guarantee, with the value that is shown there and how far it can be trusted.
+// What a replica's panel says, as data: a row for each guarantee, with the value that is shown there and how far it can
+// be trusted.
 
 import type { Guarantee } from 'meldkit'
 import { endsOf, nameOf } from '../aircraft'

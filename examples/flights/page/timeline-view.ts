@@ -1,4 +1,5 @@
-// The last minute and a half of each replica: when it was stopped or cut off, when data were stale, and the outcomes of requests.
+// The last minute and a half of each replica: when it was stopped or cut off, when data were stale, and the outcomes of
+// requests.
 
 import { type Region, regions } from '../regions'
 import type { Happening, Kind } from './chronicle'

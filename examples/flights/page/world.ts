@@ -34,8 +34,8 @@ export interface World {
 
 const minuteMs = 60_000
 /**
- * How often positions are said, and how often one of the replicas asks, in real time; how often one writes a briefing, in that of the
- * records. They take turns, since two who ask for the same gate at the same moment hinder each other.
+ * How often positions are said, and how often one of the replicas asks, in real time; how often one writes a briefing,
+ * in that of the records. They take turns, since two who ask for the same gate at the same moment hinder each other.
  */
 const [sayMs, askMs, briefMs] = [250, 1000, 120 * minuteMs]
 /** So many flights depart before the page begins: nobody wants to look at an empty night. */

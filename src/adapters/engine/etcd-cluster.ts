@@ -1,8 +1,8 @@
 /**
  * Chooses a server of an etcd cluster, decides what to retry, and classifies errors.
  *
- * The client's own retries are off. They repeat writes that may have been applied, and a repeated compare-and-set mistakes its first
- * attempt for a conflict.
+ * The client's own retries are off. They repeat writes that may have been applied, and a repeated compare-and-set
+ * mistakes its first attempt for a conflict.
  */
 import * as client from 'etcd3'
 import { invariant } from '../../core/base/error'
@@ -12,9 +12,14 @@ import { answers } from './answers'
 
 /** Connection options of `etcd`. */
 export interface EtcdOptions {
-  /** The servers, such as `127.0.0.1:2379` or `https://etcd.example:2379`. List them all, so that the engine can fail over. */
+  /**
+   * The servers, such as `127.0.0.1:2379` or `https://etcd.example:2379`. List them all, so that the engine can fail
+   * over.
+   */
   readonly hosts: readonly string[]
-  /** The login, if authentication is on. With simple and JWT tokens, the engine logs in again when its token is stale. */
+  /**
+   * The login, if authentication is on. With simple and JWT tokens, the engine logs in again when its token is stale.
+   */
   readonly auth?: { readonly username: string; readonly password: string }
   /** The bytes of PEM files for https: a private certificate authority, and the client's key and certificate. */
   readonly credentials?: {
@@ -63,8 +68,8 @@ type Policy = NonNullable<NonNullable<client.IOptions['faultHandling']>['global'
 const once = { execute: async (run: (context: object) => unknown) => run({}) } as unknown as Policy
 
 /**
- * Returns the client of one server. It logs in by itself: the login of etcd3 has no deadline, keeps a dead connection, and misses
- * some kinds of stale token.
+ * Returns the client of one server. It logs in by itself: the login of etcd3 has no deadline, keeps a dead connection,
+ * and misses some kinds of stale token.
  */
 function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
   const driver = new client.Etcd3({

@@ -1,9 +1,10 @@
 /**
  * Watching keys in etcd without a gap.
  *
- * Every few seconds, and whenever the stream of events broke, the keys are read, linearizable, and what is new is told; the stream goes
- * on from the revision of that read. So nothing rests on what a stream cannot promise: that its server is still in touch with the
- * others, that it still has the events since a revision, or that a silent connection is alive.
+ * Every few seconds, and whenever the stream of events broke, the keys are read, linearizable, and what is new is told;
+ * the stream goes on from the revision of that read. So nothing rests on what a stream cannot promise: that its server
+ * is still in touch with the others, that it still has the events since a revision, or that a silent connection is
+ * alive.
  */
 import type { EngineEntry } from '../../store/engine-adapter'
 import type { EtcdCluster, EtcdWatchResponse } from './etcd-cluster'

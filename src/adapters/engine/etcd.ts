@@ -1,9 +1,9 @@
 /**
  * Strong data in etcd: the package etcd3, and a cluster that agrees on each write by Raft.
  *
- * Reads are linearizable, a compare-and-set may concern several keys, and what was acknowledged has been synced to the disks of a
- * majority. A revision is the `mod_revision` of a key, 0 where there is none. Left out: leases, since nothing that strong data need
- * goes by itself.
+ * Reads are linearizable, a compare-and-set may concern several keys, and what was acknowledged has been synced to the
+ * disks of a majority. A revision is the `mod_revision` of a key, 0 where there is none. Left out: leases, since
+ * nothing that strong data need goes by itself.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineEntry, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
@@ -21,8 +21,8 @@ const [fullMs, fullWriteMs] = [2000, 500]
 /** How long a watch waits for one read. */
 const watchReadMs = 3000
 
-// Cost: a read is one round trip and a confirmation among the servers. A write is one round trip and a synced disk write on a
-// majority. A watch holds a stream and reads its keys every 5 s.
+// Cost: a read is one round trip and a confirmation among the servers. A write is one round trip and a synced disk
+// write on a majority. A watch holds a stream and reads its keys every 5 s.
 /**
  * Creates an engine that keeps `strong` data in an etcd cluster. It connects on first use.
  *
@@ -107,7 +107,8 @@ async function compareAndSet(
   }
   const endMs = performance.now() + deadlineMs
   const outcome = await cluster.write((server, call) => server.kv.txn(request, call), { deadlineMs })
-  // etcd applies a write that crosses the quota, and then reports the same error as for one that it refuses. Only the key can tell.
+  // etcd applies a write that crosses the quota, and then reports the same error as for one that it refuses. Only the
+  // key can tell.
   const put = writes.find(({ value }) => value !== undefined)
   if (outcome.kind === 'unknown' && isFull(outcome.reason) && put !== undefined) {
     // Not a transaction: a full etcd 3.4 refuses those even if they only read.

@@ -1,9 +1,9 @@
 /**
  * One memcached server, through the package memjs, of which only what is safe is used.
  *
- * memjs mixes up answers when a connection broke in the middle of one, and forgets who waits when a server goes away. So a client
- * that has failed once is thrown away, and whoever calls has a deadline of its own. It has no compare-and-set either, but lets one
- * write the request.
+ * memjs mixes up answers when a connection broke in the middle of one, and forgets who waits when a server goes away.
+ * So a client that has failed once is thrown away, and whoever calls has a deadline of its own. It has no
+ * compare-and-set either, but lets one write the request.
  */
 import { Client, Server, Utils } from 'memjs'
 import { InvariantError, show } from '../../core/base/error'
@@ -26,7 +26,10 @@ export interface MemcachedEntry {
 /** One server. Calls reject when it cannot be reached. */
 export interface MemcachedServer {
   readonly get: (key: string) => Promise<MemcachedEntry | undefined>
-  /** Resolves to false when another writer was faster. A value that the server refuses, as too large for example, is dropped. */
+  /**
+   * Resolves to false when another writer was faster. A value that the server refuses, as too large for example, is
+   * dropped.
+   */
   readonly store: (key: string, value: Uint8Array, expireS: number, before?: MemcachedEntry) => Promise<boolean>
   /** Ends the connection; who waits is refused, if memjs has not forgotten it. The next call makes another. */
   readonly drop: () => void
@@ -41,7 +44,9 @@ interface Response {
 const [getCode, addCode, replaceCode] = [0, 2, 3]
 const [done, missing, exists] = [0, 1, 2]
 
-/** Reads `user:password@host:port`, where only the host is required. memjs would split an IPv6 address at each colon. */
+/**
+ * Reads `user:password@host:port`, where only the host is required. memjs would split an IPv6 address at each colon.
+ */
 function parseAddress(address: string) {
   const [, username, password, ipv6, name, digits] =
     /^(?:([^:@]*)(?::([^@]*))?@)?(?:\[([\da-f.]*:[\da-f:.]+(?:%[\w.-]+)?)\]|([\p{L}\w.-]+))(?::(\d*))?$/iu.exec(

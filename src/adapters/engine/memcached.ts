@@ -1,8 +1,8 @@
 /**
  * Weak data in memcached, through the package memjs.
  *
- * Values are in memory alone and may go at any time: by their age, for want of room, or with their server. Left out: `listen`, since
- * memcached tells nobody of changes; a store asks it now and then.
+ * Values are in memory alone and may go at any time: by their age, for want of room, or with their server. Left out:
+ * `listen`, since memcached tells nobody of changes; a store asks it now and then.
  */
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'

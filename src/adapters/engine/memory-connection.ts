@@ -1,8 +1,8 @@
 /**
  * The way between a client and the server that is only played: requests and answers take their time, and can be lost.
  *
- * So a test meets all that a network does: nobody is there, the connection breaks before the request arrived or after, the answer
- * never comes.
+ * So a test meets all that a network does: nobody is there, the connection breaks before the request arrived or after,
+ * the answer never comes.
  */
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome, EngineUnknown } from '../../store/engine-adapter'

@@ -61,7 +61,9 @@ function swap(server: StrongServer, writes: readonly EngineWrite[]): EngineSwap 
   return { kind: 'swapped', entries: entries.map(copyOf) }
 }
 
-/** Tells of each key what it is, whenever that is another than was told last. While there is no way, it is told later. */
+/**
+ * Tells of each key what it is, whenever that is another than was told last. While there is no way, it is told later.
+ */
 function watch(server: StrongServer, net: Net, keys: readonly string[], changed: (entry: EngineEntry) => void) {
   const told = new Map(keys.map(key => [key, entryOf(server, key).revision]))
   let isOver = false

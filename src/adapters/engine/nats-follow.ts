@@ -1,7 +1,8 @@
 /**
  * Following a stream in NATS: who follows asks for the next numbers, several at once while there are many.
  *
- * So no state at the servers is lost with one of them, nothing piles up here, and a number that is missing shows that messages were dropped.
+ * So no state at the servers is lost with one of them, nothing piles up here, and a number that is missing shows that
+ * messages were dropped.
  */
 import { ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayListener } from '../../store/engine-adapter'

@@ -31,7 +31,8 @@ export interface NatsOptions {
   /**
    * The size of the largest message to send, in bytes. Default: 1 MiB.
    *
-   * The engine respects a smaller `max_payload` of the server or `max_msg_size` of a stream. Keep both at 64 KiB or more.
+   * The engine respects a smaller `max_payload` of the server or `max_msg_size` of a stream. Keep both at 64 KiB or
+   * more.
    */
   readonly payloadBytesMax?: number
   /**
@@ -61,9 +62,15 @@ export interface NatsLink {
   readonly replicas: number
   /** Returns the largest payload without its headers. It may shrink once the server is known. */
   readonly bytesMax: () => number
-  /** Asks something without an effect, or whose effect does no harm twice, again if there is no answer after `patienceMs`. */
+  /**
+   * Asks something without an effect, or whose effect does no harm twice, again if there is no answer after
+   * `patienceMs`.
+   */
   readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline, patienceMs?: number) => Promise<Ok<T> | Failed>
-  /** Asks something that has an effect: again only what nobody has heard. `isSingle` says that the stream has one replica. */
+  /**
+   * Asks something that has an effect: again only what nobody has heard. `isSingle` says that the stream has one
+   * replica.
+   */
   readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline, isSingle: boolean) => Promise<EngineOutcome<T>>
   /** Calls `heard` when somebody has told something, which may be lost, and when the connection broke or is back. */
   readonly listen: (subject: string, heard: () => void) => () => void
@@ -77,7 +84,10 @@ export interface NatsLink {
 
 /** How long is waited before something is asked again; an election takes longer. */
 const pauseMs = 50
-/** How long the first answer is awaited, then twice as long each time: while a stream has no leader, nobody answers at all. */
+/**
+ * How long the first answer is awaited, then twice as long each time: while a stream has no leader, nobody answers at
+ * all.
+ */
 const firstMs = 250
 /** A connection is given up when so many pings in a row were not answered. */
 const [pingMs, pingsMax] = [2000, 2]

@@ -1,9 +1,9 @@
 /**
  * Snapshots of streams in NATS: in parts, since they may be larger than a message, and a head that names them.
  *
- * The head is written last, and only over the one that was read before, so of two who save at once the second sees the first. It names the
- * snapshot before, too, whose parts stay as long as the messages since then: when servers that died together have lost the end of their
- * streams, that one is loaded.
+ * The head is written last, and only over the one that was read before, so of two who save at once the second sees the
+ * first. It names the snapshot before, too, whose parts stay as long as the messages since then: when servers that died
+ * together have lost the end of their streams, that one is loaded.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineDeadline, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'

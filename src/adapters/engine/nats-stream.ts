@@ -1,8 +1,8 @@
 /**
  * A stream of messages in NATS JetStream: its names there, places in it, and how messages are asked for.
  *
- * It has a JetStream stream of its own, so that places are numbers without gaps. A place names the birth of the stream, too: NATS can lose
- * a stream, and numbers begin anew in the one that is made in its place.
+ * It has a JetStream stream of its own, so that places are numbers without gaps. A place names the birth of the stream,
+ * too: NATS can lose a stream, and numbers begin anew in the one that is made in its place.
  */
 import { createHash } from 'node:crypto'
 import type { EnginePosition } from '../../store/engine-adapter'
@@ -55,7 +55,10 @@ export function isAfter(text: EnginePosition, other: EnginePosition): boolean {
 
 export const birthOf = ({ created }: StreamFound): number => Date.parse(created)
 
-/** Where to go on after a position: what the stream has lost of its end comes anew, and so does all of a stream that was made anew. */
+/**
+ * Where to go on after a position: what the stream has lost of its end comes anew, and so does all of a stream that was
+ * made anew.
+ */
 export function placeAfter(after: EnginePosition | undefined, found: StreamFound): StreamPosition {
   const born = birthOf(found)
   const position = after === undefined ? { born, seq: 0 } : positionIn(after)
@@ -87,7 +90,10 @@ export async function isLost(client: NatsClient, place: StreamPlace, at: StreamP
   return there !== null && there.time.getTime() !== at.storedMs
 }
 
-/** Messages from a number on without a gap between them; the first may have a higher number, if those before it were dropped. */
+/**
+ * Messages from a number on without a gap between them; the first may have a higher number, if those before it were
+ * dropped.
+ */
 export async function messagesFrom(
   client: NatsClient,
   { stream, subject }: StreamPlace,

@@ -22,8 +22,8 @@ const answerMs = 3000
 const tidyEvery = 8
 
 /**
- * What is known of one life of the stream: in another one the same numbers mean something else. So they may after the connection broke, when
- * the servers have lost what was written last.
+ * What is known of one life of the stream: in another one the same numbers mean something else. So they may after the
+ * connection broke, when the servers have lost what was written last.
  */
 interface Life {
   readonly born: number

@@ -1,11 +1,11 @@
 /**
  * One copy of a value in a stream of NATS JetStream, by nothing but the order of its messages.
  *
- * JetStream checks the revision that a write expects before it puts the write into its order, so of several at once more than one may
- * pass, and after a change of leaders an old server may answer a read. Hence none of that is used here. Each write says which one it
- * replaces. Of those that replace the same, the first in the stream counts, and all others are as if they had never been: whoever reads
- * the stream decides alike. A read appends an empty mark first, which only a majority can acknowledge, and an answer counts when it
- * comes from a server that has this mark.
+ * JetStream checks the revision that a write expects before it puts the write into its order, so of several at once
+ * more than one may pass, and after a change of leaders an old server may answer a read. Hence none of that is used
+ * here. Each write says which one it replaces. Of those that replace the same, the first in the stream counts, and all
+ * others are as if they had never been: whoever reads the stream decides alike. A read appends an empty mark first,
+ * which only a majority can acknowledge, and an answer counts when it comes from a server that has this mark.
  */
 import { type NatsClient, nextOf, type StoredMessage, writeHeaders } from './nats-link'
 
@@ -38,7 +38,10 @@ function counting(messages: readonly Written[]): Written | undefined {
   return found
 }
 
-/** The value as it was at some moment since the call; `known` is one that counted earlier. Rejects when a server is behind: ask again. */
+/**
+ * The value as it was at some moment since the call; `known` is one that counted earlier. Rejects when a server is
+ * behind: ask again.
+ */
 export async function readValue(
   client: NatsClient,
   place: ValuePlace,
@@ -97,7 +100,9 @@ export async function isCounting(
   return !since.slice(0, -1).some(other => other.replaces >= replaces)
 }
 
-/** The writes from a number on up to the first message that is as young as `upTo`: a server that has it has all before. */
+/**
+ * The writes from a number on up to the first message that is as young as `upTo`: a server that has it has all before.
+ */
 async function messagesUpTo(client: NatsClient, place: ValuePlace, from: number, upTo: number): Promise<Written[]> {
   const found: Written[] = []
   for (let seq = from; ; ) {

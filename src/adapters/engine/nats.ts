@@ -1,8 +1,9 @@
 /**
  * Data in NATS JetStream: the packages of nats.js, version 3.
  *
- * `natsRelay` brings eventual and causal data to others over a stream, `natsStrong` keeps strong data, one key at a time. Both rest on what JetStream acknowledges, and a server acknowledges before its disk has the message: see the caveats in
- * docs/engines/nats.md.
+ * `natsRelay` brings eventual and causal data to others over a stream, `natsStrong` keeps strong data, one key at a
+ * time. Both rest on what JetStream acknowledges, and a server acknowledges before its disk has the message: see the
+ * caveats in docs/engines/nats.md.
  */
 import { publicAddress } from '../../core/base/public-address'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
@@ -34,8 +35,8 @@ export function natsRelay(options: NatsOptions): RelayEngine {
   return relayOver(natsLink(options), labelOf(options))
 }
 
-// Cost: a write and a read are each one round trip to a majority of the replicas and one to the leader. The revisions are our own,
-// because those of NATS key-value buckets let two concurrent writers win.
+// Cost: a write and a read are each one round trip to a majority of the replicas and one to the leader. The revisions
+// are our own, because those of NATS key-value buckets let two concurrent writers win.
 /**
  * Creates an engine that keeps `strong` data in NATS JetStream. Fields that change together must be in one `group`.
  *

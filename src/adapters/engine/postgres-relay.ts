@@ -1,8 +1,8 @@
 /**
  * Streams in tables of PostgreSQL: the relay part of the engine.
  *
- * Who appends holds the row of its stream until the commit, so positions become visible in their order and without gaps; a sequence
- * would not do, since it counts before the commit.
+ * Who appends holds the row of its stream until the commit, so positions become visible in their order and without
+ * gaps; a sequence would not do, since it counts before the commit.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
@@ -23,7 +23,10 @@ const append: Statement = {
     done AS (INSERT INTO meldkit_message (stream, position, message) SELECT $1, last, $2 FROM next RETURNING position)
     SELECT position::text, pg_notify('${channel}', $3)::text FROM done`,
 }
-/** The next messages, 4 MiB of them or one, up to where the stream was dropped, where it ends, and what the last message was that was read. */
+/**
+ * The next messages, 4 MiB of them or one, up to where the stream was dropped, where it ends, and what the last message
+ * was that was read.
+ */
 const next: Statement = {
   name: 'meldkit_next',
   text: `SELECT coalesce((SELECT dropped FROM meldkit_snapshot WHERE stream = $1), 0)::text AS dropped,

@@ -9,7 +9,8 @@ export const channel = 'meldkit'
 const tables = [
   // A key that was deleted stays, without a value: so its revisions never come back.
   'CREATE TABLE IF NOT EXISTS meldkit_key (key bytea PRIMARY KEY, revision bigint NOT NULL, value bytea)',
-  // Whoever appends to a stream holds its row until the commit: so positions are committed in their order, without gaps.
+  // Whoever appends to a stream holds its row until the commit: so positions are committed in their order, without
+  // gaps.
   'CREATE TABLE IF NOT EXISTS meldkit_stream (name bytea PRIMARY KEY, last bigint NOT NULL)',
   'CREATE TABLE IF NOT EXISTS meldkit_message (stream bytea, position bigint, message bytea NOT NULL, PRIMARY KEY (stream, position))',
   'CREATE TABLE IF NOT EXISTS meldkit_snapshot (stream bytea PRIMARY KEY, up_to bigint NOT NULL, dropped bigint NOT NULL, snapshot bytea NOT NULL)',

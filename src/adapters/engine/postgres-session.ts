@@ -1,5 +1,6 @@
 /**
- * What the engine needs of a PostgreSQL client, and what came of asking it: done, certainly not done, or nobody can say.
+ * What the engine needs of a PostgreSQL client, and what came of asking it: done, certainly not done, or nobody can
+ * say.
  *
  * Left out: where sessions come from (`postgres.ts`), and what is asked.
  */
@@ -26,7 +27,9 @@ export type Isolation = 'SERIALIZABLE' | 'READ COMMITTED'
 /** One connection, for one who asks. */
 export interface Session {
   readonly ask: Ask
-  /** Everything that `work` asks, as one transaction, SERIALIZABLE if nothing is said; nothing of it when `work` throws. */
+  /**
+   * Everything that `work` asks, as one transaction, SERIALIZABLE if nothing is said; nothing of it when `work` throws.
+   */
   readonly together: <T>(work: (ask: Ask) => Promise<T>, isolation?: Isolation) => Promise<T>
   /** Calls `heard` with what is notified, and `lost` when that is over. Resolves when it listens. */
   readonly listen: (channel: string, heard: (text: string) => void, lost: () => void) => Promise<void>
@@ -45,7 +48,10 @@ export interface Database {
 const pooled = ['26000', '42P05']
 /** PostgreSQL has rolled the work back, and a retry can succeed. */
 const retried = ['40001', '40P01', ...pooled]
-/** Errors that come with a state and yet leave open what was done: connections that end, statements of unknown completion. */
+/**
+ * Errors that come with a state and yet leave open what was done: connections that end, statements of unknown
+ * completion.
+ */
 const openStates = /^(08|57P|40003|58|XX)/
 /** A wrong user, password, database or schema, a missing privilege, or a standby. */
 const refusedStates = /^(28|3D|3F|42501|25006)/
@@ -57,7 +63,10 @@ export interface Asking {
   /** Does something that has an effect; again only when it was certainly rolled back. */
   readonly write: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   readonly read: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
-  /** Like `read`, but `failed` means that PostgreSQL refuses this user or database. Other problems may pass, and are `unknown`. */
+  /**
+   * Like `read`, but `failed` means that PostgreSQL refuses this user or database. Other problems may pass, and are
+   * `unknown`.
+   */
   readonly check: Asking['write']
   readonly isOpen: () => boolean
   readonly close: () => void

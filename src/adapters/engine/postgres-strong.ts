@@ -1,8 +1,8 @@
 /**
  * Keys and values in a table of PostgreSQL: the strong part of the engine.
  *
- * One key is changed by one statement, which waits for whoever is at the same row and then compares; several by a SERIALIZABLE
- * transaction of such statements. Both are linearizable on one primary server.
+ * One key is changed by one statement, which waits for whoever is at the same row and then compares; several by a
+ * SERIALIZABLE transaction of such statements. Both are linearizable on one primary server.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineCopies, EngineEntry, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
@@ -32,7 +32,10 @@ const replace: Statement = {
     SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
 }
 
-/** Waits in line for the rows, in one order for all. Keys that were never written have none, so they are compared like others. */
+/**
+ * Waits in line for the rows, in one order for all. Keys that were never written have none, so they are compared like
+ * others.
+ */
 function lock(count: number): Statement {
   const places = Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
   return {

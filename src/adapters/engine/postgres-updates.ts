@@ -1,8 +1,8 @@
 /**
  * Updates that lock rows, of all engines of a process on one pool: those of the same keys share a transaction.
  *
- * Else each would hold a connection while it waits for the same lock, and the lock would be held for the round trips of one after the
- * other. Left out: the statements (`postgres-strong.ts`).
+ * Else each would hold a connection while it waits for the same lock, and the lock would be held for the round trips of
+ * one after the other. Left out: the statements (`postgres-strong.ts`).
  */
 import { failed } from '../../core/base/outcome'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineWrite } from '../../store/engine-adapter'

@@ -1,5 +1,6 @@
 /**
- * When to look again: at once when PostgreSQL notifies, and now and then, since a notification may be lost with its connection.
+ * When to look again: at once when PostgreSQL notifies, and now and then, since a notification may be lost with its
+ * connection.
  *
  * What has changed is always read from the tables, so nothing rests on notifications but speed.
  */

@@ -1,8 +1,8 @@
 /**
  * PostgreSQL as an engine: for `strong` data, and for the stream that brings `eventual` and `causal` data to others.
  *
- * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary servers, which is
- * what other systems are for; and administration: users, backups, failover.
+ * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary
+ * servers, which is what other systems are for; and administration: users, backups, failover.
  */
 import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
@@ -46,15 +46,22 @@ export interface PostgresInProcess {
 /** Options of `postgresRelay` and `postgresStrong`. */
 export interface PostgresOptions {
   /**
-   * The `synchronous_commit` setting of Meldkit's own transactions. Default: the server's setting, even if that is `off`.
+   * The `synchronous_commit` setting of Meldkit's own transactions. Default: the server's setting, even if that is
+   * `off`.
    *
-   * `local` waits for the primary's disk. `remote_write`, `on` and `remote_apply` also wait until the synchronous standbys have
-   * received, flushed or applied the write. `off` is not offered, because it can lose acknowledged writes.
+   * `local` waits for the primary's disk. `remote_write`, `on` and `remote_apply` also wait until the synchronous
+   * standbys have received, flushed or applied the write. `off` is not offered, because it can lose acknowledged
+   * writes.
    */
   readonly synchronousCommit?: 'local' | 'remote_write' | 'on' | 'remote_apply'
-  /** The interval in milliseconds at which the engine polls for changes when no notification arrives. Default: 1,000. */
+  /**
+   * The interval in milliseconds at which the engine polls for changes when no notification arrives. Default: 1,000.
+   */
   readonly lookMs?: number
-  /** Set to `false` behind a pooler in transaction mode. The engine then only polls and holds no connection. Default: `true`. */
+  /**
+   * Set to `false` behind a pooler in transaction mode. The engine then only polls and holds no connection. Default:
+   * `true`.
+   */
   readonly listen?: boolean
   /** A suffix for the engine's name in the status and in messages, such as the server's name. Default: none. */
   readonly label?: string
@@ -66,7 +73,8 @@ export interface PostgresStrongOptions extends PostgresOptions {
   readonly copies?: readonly PostgresPool[]
 }
 
-// An uncontended update costs one round trip, and each conflict one more. All engines on a pool share one listening connection.
+// An uncontended update costs one round trip, and each conflict one more. All engines on a pool share one listening
+// connection.
 /**
  * Creates an engine that keeps `strong` data in PostgreSQL, with transactions across fields.
  *
@@ -94,8 +102,19 @@ export function postgresStrong(
   const primary = asking(from, migrate)
   // A standby takes the tables over from the primary server.
   const standbys = copies.map(pool => asking(poolOf(pool, {}), async () => {}))
-  const updates = updatesOn(database, options.synchronousCommit, () => asking(databaseOf(database, options), migrate), updateAll) // biome-ignore format: one line
-  const engine = strongOver(label, primary, wakeOf(database, from, options), updates, standbys.length > 0 ? copiesOver(primary, standbys) : undefined) // biome-ignore format: one line
+  const updates = updatesOn(
+    database,
+    options.synchronousCommit,
+    () => asking(databaseOf(database, options), migrate),
+    updateAll,
+  )
+  const engine = strongOver(
+    label,
+    primary,
+    wakeOf(database, from, options),
+    updates,
+    standbys.length > 0 ? copiesOver(primary, standbys) : undefined,
+  )
   return {
     ...engine,
     async close() {

@@ -6,7 +6,10 @@ import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis
 
 const valueBytesMax = 1024 * 1024
 
-/** Stores and publishes the value if the key is as it was read. ARGV: whether it was there, what it was, the new value, milliseconds, the channel. */
+/**
+ * Stores and publishes the value if the key is as it was read. ARGV: whether it was there, what it was, the new value,
+ * milliseconds, the channel.
+ */
 const updateScript = `
   local before = redis.call('GET', KEYS[1])
   if ARGV[1] == '1' and before ~= ARGV[2] or ARGV[1] == '0' and before then return 0 end
@@ -17,7 +20,10 @@ const updateScript = `
 
 const nameOf = (key: string): string => `meldkit:cache:${key}`
 
-/** All databases of a server share their channels, so the name includes the database number. In database 0 it equals the key. */
+/**
+ * All databases of a server share their channels, so the name includes the database number. In database 0 it equals the
+ * key.
+ */
 const channelOf = ({ prefix, db }: RedisLink, key: string): string =>
   `${prefix}meldkit:cache${db === 0 ? '' : `@${db}`}:${key}`
 

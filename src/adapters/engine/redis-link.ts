@@ -1,8 +1,9 @@
 /**
  * An ioredis connection to one Redis server that never sends a command twice.
  *
- * The client's offline queue and resending are off. So a call to an unreachable server fails immediately, and a write is applied at
- * most once. A connection is used only after the server has reported its mode and role. Clusters and replicas are rejected.
+ * The client's offline queue and resending are off. So a call to an unreachable server fails immediately, and a write
+ * is applied at most once. A connection is used only after the server has reported its mode and role. Clusters and
+ * replicas are rejected.
  */
 import type { Redis, RedisOptions } from 'ioredis'
 import * as ioredis from 'ioredis'
@@ -46,10 +47,16 @@ export interface RedisLink {
 
 /** How long it is waited before another attempt to connect: at first, and at most. */
 const [firstMs, mostMs] = [20, 500]
-/** After how long without any answer a connection is taken for dead; else the system would wait for a quarter of an hour. */
+/**
+ * After how long without any answer a connection is taken for dead; else the system would wait for a quarter of an
+ * hour.
+ */
 const silentMs = 2000
 
-/** These options override the application's. Others would delay, repeat or interrupt commands, change replies, or stop reconnecting. */
+/**
+ * These options override the application's. Others would delay, repeat or interrupt commands, change replies, or stop
+ * reconnecting.
+ */
 const fixed = {
   protocol: 2,
   replyMapping: 'legacy',
@@ -80,7 +87,8 @@ export const noCluster = 'Redis Cluster is not supported. Use a server without c
 /**
  * Returns the ioredis options for an address, without connecting.
  *
- * @throws InvariantError `argument` for a Cluster, a value that is not an address, or an unsupported version of ioredis.
+ * @throws InvariantError `argument` for a Cluster, a value that is not an address, or an unsupported version of
+ * ioredis.
  */
 export function redisOptions(address: RedisAddress): RedisOptions & typeof fixed {
   checkPeer('ioredis', '5.2.5', ioredis.Redis !== undefined)
@@ -99,7 +107,10 @@ export function redisOptions(address: RedisAddress): RedisOptions & typeof fixed
   }
 }
 
-/** Checks whether an error means that the server has become a replica. Redis 6 puts a script's error inside a longer text. */
+/**
+ * Checks whether an error means that the server has become a replica. Redis 6 puts a script's error inside a longer
+ * text.
+ */
 export const isDemoted = (reason: string): boolean => /\b(READONLY|MASTERDOWN) /.test(reason)
 
 /** Starts connecting. A cache passes `acceptsReplica`, because it can still read there. */
@@ -161,7 +172,10 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
 
   let attempt: Promise<void> | undefined
 
-  /** Resolves with the connection; rejects when the attempt that is under way fails, or the last one has failed just now. */
+  /**
+   * Resolves with the connection; rejects when the attempt that is under way fails, or the last one has failed just
+   * now.
+   */
   function connected(): Promise<void> {
     if (isUsable) return Promise.resolve()
     if (client.status === 'reconnecting') return Promise.reject(new Error(problem))

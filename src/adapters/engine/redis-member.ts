@@ -1,9 +1,10 @@
 /**
- * One Redis server as a member of a register: a CASPaxos acceptor of many keys, in a script that Redis runs as one step.
+ * One Redis server as a member of a register: a CASPaxos acceptor of many keys, in a script that Redis runs as one
+ * step.
  *
- * An acceptor must never forget what it has promised. So a server has a name that holds for one life of its process: one that was
- * restarted, empty or with an older state from its disk, is a stranger and refuses everything, and so does a copy of it that has taken
- * its place. Left out: how strangers become members (`redis-members.ts`).
+ * An acceptor must never forget what it has promised. So a server has a name that holds for one life of its process:
+ * one that was restarted, empty or with an older state from its disk, is a stranger and refuses everything, and so does
+ * a copy of it that has taken its place. Left out: how strangers become members (`redis-members.ts`).
  */
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
 import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/ballot'
@@ -21,7 +22,10 @@ export type RedisAnswer =
   | { readonly kind: 'found'; readonly ballot: string; readonly value: RedisState | undefined }
   | { readonly kind: 'stranger' }
 
-/** Its name, what it promised and accepted by key, the values, and the counter below which it promises nothing for a new key. */
+/**
+ * Its name, what it promised and accepted by key, the values, and the counter below which it promises nothing for a new
+ * key.
+ */
 export const memberKeys = ['member', 'promised', 'accepted', 'values', 'floor'].map(key => `meldkit:register:${key}`)
 /** Where each member tells which key it has accepted something for. */
 export const newsChannel = 'meldkit:register:news'
@@ -33,7 +37,10 @@ export const identity = `
   end
 `
 
-/** ARGV: the member's name, the key, what is asked, the ballot, the value, the next ballot; ballots as counter and proposer. */
+/**
+ * ARGV: the member's name, the key, what is asked, the ballot, the value, the next ballot; ballots as counter and
+ * proposer.
+ */
 const script = `${identity}
   if redis.call('GET', KEYS[1]) ~= identity(ARGV[1]) then return {'stranger'} end
   local key, kind = ARGV[2], ARGV[3]

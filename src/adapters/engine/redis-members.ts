@@ -1,8 +1,8 @@
 /**
  * Which Redis servers keep registers together: how they begin, and how one that is lost makes room for another.
  *
- * The new one knows nothing of what the lost one had promised or accepted. So first everything is brought to a majority of the others,
- * under a ballot above all that were seen, and the new one promises nothing below that.
+ * The new one knows nothing of what the lost one had promised or accepted. So first everything is brought to a majority
+ * of the others, under a ballot above all that were seen, and the new one promises nothing below that.
  */
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/counts'

@@ -1,5 +1,6 @@
 /**
- * Registers that several Redis servers keep together, by CASPaxos: whoever asks a majority reads the newest value, or changes it.
+ * Registers that several Redis servers keep together, by CASPaxos: whoever asks a majority reads the newest value, or
+ * changes it.
  *
  * Left out: what an engine is (`redis-strong.ts`).
  */
@@ -20,7 +21,9 @@ export type Versioned = Pick<RedisState, 'value' | 'version'>
 
 /** The registers, by key. */
 export interface RedisRegisters {
-  /** The newest value, when a majority shows it; undefined when a change is under way, or too few answer. Has no effect. */
+  /**
+   * The newest value, when a majority shows it; undefined when a change is under way, or too few answer. Has no effect.
+   */
   readonly look: (key: string, deadline: EngineDeadline) => Promise<Versioned | undefined>
   /** The newest value; also brings to its end what others have left half done. */
   readonly read: (key: string, deadline: EngineDeadline) => Promise<Outcome<Versioned>>
@@ -35,7 +38,10 @@ export interface RedisRegisters {
   readonly problems: () => string
 }
 
-/** How many writers' last operations a register remembers. An operation lives some seconds; so many others seldom come between. */
+/**
+ * How many writers' last operations a register remembers. An operation lives some seconds; so many others seldom come
+ * between.
+ */
 const rowsMax = 32
 /** After how many attempts an operation would end by itself; its deadline comes first. */
 const attemptsMax = 10_000
@@ -45,7 +51,9 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
   // A name that nobody else has, so that no ballot stands for two values.
   const self = [...crypto.getRandomValues(new Uint32Array(3))].map(part => part.toString(36)).join('')
   const hints = new Map<string, CasHint<Uint8Array>>()
-  /** By key the writers of changes that are under way: operations of one writer must come to a register in their order. */
+  /**
+   * By key the writers of changes that are under way: operations of one writer must come to a register in their order.
+   */
   const writing = new Map<string, Set<string>>()
   const problems = new Map<string, string>()
   let runs = 0

@@ -1,10 +1,10 @@
 /**
  * Eventual and causal data in a stream of Redis, beside which the newest snapshot is kept.
  *
- * Positions are the ids of entries. Only what the snapshot before the newest one has is dropped, and up to where is remembered. So
- * whoever reads on can be told whether anything is missing: the entry that it read last must be there, or the last one dropped. If it
- * is neither, Redis has lost part of the stream, as after a crash without a synced log; that is a gap as well, after which each store
- * sends again what the stream lacks.
+ * Positions are the ids of entries. Only what the snapshot before the newest one has is dropped, and up to where is
+ * remembered. So whoever reads on can be told whether anything is missing: the entry that it read last must be there,
+ * or the last one dropped. If it is neither, Redis has lost part of the stream, as after a crash without a synced log;
+ * that is a gap as well, after which each store sends again what the stream lacks.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
@@ -54,14 +54,16 @@ const streamPrefix = 'meldkit:stream:'
 const keysOf = (stream: string) => [streamPrefix + stream, `meldkit:snapshot:${stream}`] as const
 
 /**
- * Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which the first stream
- * waits, and one that all other followers poll over.
+ * Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which
+ * the first stream waits, and one that all other followers poll over.
  */
 export function relayOver(address: RedisAddress): RelayEngine {
   const link = redisLink(address)
   const [snapshots, waiting, polling] = [0, 1, 2].map(() => sharedLink(address)) as [Shared, Shared, Shared]
   const followers = new Map<string, Set<Follower>>()
-  /** A store follows one stream. A room server follows its notices first, and a room only to read its own writes back. */
+  /**
+   * A store follows one stream. A room server follows its notices first, and a room only to read its own writes back.
+   */
   let first: string | undefined
 
   /** Messages would wait behind a snapshot, time out, and break their connection. */
@@ -148,7 +150,9 @@ interface Follower {
   readonly end: () => void
 }
 
-/** Delivers the messages in order. With `isBlocking` it waits for them in Redis, which needs a connection of its own. */
+/**
+ * Delivers the messages in order. With `isBlocking` it waits for them in Redis, which needs a connection of its own.
+ */
 function follow(
   link: RedisLink,
   isBlocking: boolean,

@@ -1,5 +1,6 @@
 /**
- * Watching registers on several Redis servers: each member tells when it has accepted something, and whoever watches then looks.
+ * Watching registers on several Redis servers: each member tells when it has accepted something, and whoever watches
+ * then looks.
  *
  * News may be lost with a connection, so it looks now and then without any. Only what a majority has is told.
  */

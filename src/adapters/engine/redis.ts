@@ -10,8 +10,8 @@ export type { RedisAddress } from './redis-link'
 export type { RedisReplacement } from './redis-members'
 export type { RedisInstances } from './redis-strong'
 
-// An update is a compare-and-set. Listeners are notified by Redis, and read again after a lost connection. Cost: a get is one round
-// trip, an update two, plus two for each conflict. Listening needs its own connection.
+// An update is a compare-and-set. Listeners are notified by Redis, and read again after a lost connection. Cost: a get
+// is one round trip, an update two, plus two for each conflict. Listening needs its own connection.
 /**
  * Creates an engine that shares `weak` data through Redis. An unreachable server causes cache misses, never errors.
  *
@@ -31,8 +31,8 @@ export function redisCache(address: RedisAddress): CacheEngine {
   return cacheOver(address)
 }
 
-// Cost: a publish is one round trip. Following needs another connection, and two round trips for up to 16 messages. The stream holds
-// the messages since the second newest snapshot.
+// Cost: a publish is one round trip. Following needs another connection, and two round trips for up to 16 messages. The
+// stream holds the messages since the second newest snapshot.
 /**
  * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.
  *
@@ -54,14 +54,14 @@ export function redisRelay(address: RedisAddress): RelayEngine {
   return relayOver(address)
 }
 
-// A majority agrees on each change by CASPaxos, in scripts: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018).
-// Cost: a read is one round trip to all servers. A change is two, or one if the same client changed the key last. Watching needs
-// another connection to each server.
+// A majority agrees on each change by CASPaxos, in scripts: Rystsov, "CASPaxos: Replicated State Machines without Logs"
+// (2018). Cost: a read is one round trip to all servers. A change is two, or one if the same client changed the key
+// last. Watching needs another connection to each server.
 /**
  * Creates an engine that keeps `strong` data on three or five independent Redis servers.
  *
- * Call {@link introduceRedis} once before the first use, and {@link replaceRedis} after a server restarts. Fields that change
- * together must be in one `group`.
+ * Call {@link introduceRedis} once before the first use, and {@link replaceRedis} after a server restarts. Fields that
+ * change together must be in one `group`.
  *
  * @throws InvariantError `argument` if there are fewer than three servers.
  *
@@ -85,7 +85,8 @@ export function redisStrong(instances: RedisInstances): StrongEngine {
 /**
  * Assigns member names to new, empty servers for {@link redisStrong}. It is safe to repeat until a store has used them.
  *
- * @throws InvariantError `argument` if there are fewer than three servers, or one holds registers, has another name, or evicts keys.
+ * @throws InvariantError `argument` if there are fewer than three servers, or one holds registers, has another name, or
+ * evicts keys.
  * @throws Error if a server does not answer.
  *
  * @example
@@ -102,10 +103,12 @@ export function introduceRedis(instances: RedisInstances): Promise<void> {
 /**
  * Replaces a lost or restarted member of {@link redisStrong} with an empty server, and resolves to the new members.
  *
- * Stores can keep running. Restart them all with the new members before you replace another one. It reads and writes every key once.
+ * Stores can keep running. Restart them all with the new members before you replace another one. It reads and writes
+ * every key once.
  *
  * @throws InvariantError `argument` if `lost` is not a member, the new name is in use, or the new server is not empty.
- * @throws Error if the lost server does not answer and `isGone` is not set, or if the remaining servers are not a majority.
+ * @throws Error if the lost server does not answer and `isGone` is not set, or if the remaining servers are not a
+ * majority.
  *
  * @example
  * ```ts

@@ -1,9 +1,9 @@
 /**
  * A storage over any database with the interface of `abstract-level`: the application opens one and hands it in.
  *
- * Each record carries a checksum, so that one that was torn or has rotted is told and not believed. A write is one batch with
- * `sync: true`. Left out: a lock; the database below has one or the caller sees to it, see `classic-level.ts` and
- * `indexed-db.ts`.
+ * Each record carries a checksum, so that one that was torn or has rotted is told and not believed. A write is one
+ * batch with `sync: true`. Left out: a lock; the database below has one or the caller sees to it, see
+ * `classic-level.ts` and `indexed-db.ts`.
  */
 import { checksum } from '../../codec/checksum'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
@@ -51,7 +51,8 @@ export function levelStorage(level: LevelLike, label = 'level'): Storage {
 }
 
 /**
- * Opens and reads a database, for storage adapters. Its errors are not wrapped, so the caller can recognize a held lock.
+ * Opens and reads a database, for storage adapters. Its errors are not wrapped, so the caller can recognize a held
+ * lock.
  *
  * @param check Awaited after each write. The write fails if it throws.
  *

@@ -1,8 +1,10 @@
 /**
- * Finds writes that LevelDB has lost without an error: it skips the damaged part of a log, and does not verify the blocks of a table.
+ * Finds writes that LevelDB has lost without an error: it skips the damaged part of a log, and does not verify the
+ * blocks of a table.
  *
- * Each batch stores its number and a digest of all records. The number is also written to the file `BATCHES` once the batch is synced. A
- * smaller number in the database shows a truncated log, and another digest shows a gap. Both add the record `lostWrites`.
+ * Each batch stores its number and a digest of all records. The number is also written to the file `BATCHES` once the
+ * batch is synced. A smaller number in the database shows a truncated log, and another digest shows a gap. Both add the
+ * record `lostWrites`.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -18,7 +20,8 @@ const batchesFile = 'BATCHES'
 export function audited(level: LevelLike, folder: string): LevelLike {
   const sums = new Map<string, number>()
   let [count, digest] = [0, 0]
-  // LevelDB names a new manifest whenever it is opened. So a digest that an earlier release has not kept up is recognized.
+  // LevelDB names a new manifest whenever it is opened. So a digest that an earlier release has not kept up is
+  // recognized.
   let [lastManifest, manifest] = ['', '']
   let file: number | undefined
 

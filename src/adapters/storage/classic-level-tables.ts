@@ -1,9 +1,9 @@
 /**
- * Finds damaged tables that would make LevelDB abort the process. classic-level does not verify the checksums of blocks, so a damaged key
- * can fail an assertion in native code.
+ * Finds damaged tables that would make LevelDB abort the process. classic-level does not verify the checksums of
+ * blocks, so a damaged key can fail an assertion in native code.
  *
- * Most damage affects only one record, and the others must stay readable. So a wrong checksum alone decides nothing: a child process
- * reads and compacts a copy of the folder first.
+ * Most damage affects only one record, and the others must stay readable. So a wrong checksum alone decides nothing: a
+ * child process reads and compacts a copy of the folder first.
  */
 import { spawn } from 'node:child_process'
 import { copyFile, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
@@ -48,8 +48,9 @@ const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
 })
 
 /**
- * A table is a series of blocks and a footer. Each block ends with its compression type (0 or 1) and a masked CRC-32C. So the scan needs
- * no index: a block ends where its checksum follows. The footer has no checksum, and begins with the places of the last two blocks.
+ * A table is a series of blocks and a footer. Each block ends with its compression type (0 or 1) and a masked CRC-32C.
+ * So the scan needs no index: a block ends where its checksum follows. The footer has no checksum, and begins with the
+ * places of the last two blocks.
  */
 function isIntact(table: Uint8Array): boolean {
   const view = new DataView(table.buffer, table.byteOffset, table.length)

@@ -22,7 +22,8 @@ export interface ClassicLevelOptions {
   /**
    * The behavior when LevelDB cannot read its files. Default: `fail`, which rejects with the code `damaged`.
    *
-   * `rebuild` moves the files into a subfolder `damaged-…` and starts empty, so that the store gets its data from its peers.
+   * `rebuild` moves the files into a subfolder `damaged-…` and starts empty, so that the store gets its data from its
+   * peers.
    */
   readonly whenDamaged?: 'fail' | 'rebuild'
 }
@@ -84,8 +85,8 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
 }
 
 /**
- * Opens a session whose writes fail once its folder was deleted: the system still takes them then, into files that nobody can open
- * again. The store then opens a new folder and writes everything into it.
+ * Opens a session whose writes fail once its folder was deleted: the system still takes them then, into files that
+ * nobody can open again. The store then opens a new folder and writes everything into it.
  */
 async function openWhileThere(level: LevelLike, folder: string, label: string): Promise<StorageSession> {
   // Made when the folder is opened, and never replaced while it is.

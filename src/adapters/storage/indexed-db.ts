@@ -1,5 +1,6 @@
 /**
- * A storage in IndexedDB. One tab at a time holds it through a Web Lock, and a waiting tab takes over when the lock is released.
+ * A storage in IndexedDB. One tab at a time holds it through a Web Lock, and a waiting tab takes over when the lock is
+ * released.
  *
  * It does not use browser-level, which needs a polyfill for Node's `events` and does not request a sync to disk.
  */
@@ -22,8 +23,8 @@ export interface IndexedDbOptions {
   /**
    * `strict` requests a sync to disk for each write. Default: `strict`.
    *
-   * `relaxed` is several times as fast, but can lose the latest writes in a power failure. Both survive a crash of the tab or
-   * browser.
+   * `relaxed` is several times as fast, but can lose the latest writes in a power failure. Both survive a crash of the
+   * tab or browser.
    */
   readonly durability?: 'strict' | 'relaxed'
   /** The lock manager. Default: `navigator.locks`. */
@@ -32,13 +33,14 @@ export interface IndexedDbOptions {
   readonly openLevel?: (name: string) => LevelLike
 }
 
-// Format: one object store, key → checksum of key and value (4 bytes), value. Opening reads everything, and a write is one
-// transaction. `Storage.open` without a callback rejects with `locked` while another tab holds the storage.
+// Format: one object store, key → checksum of key and value (4 bytes), value. Opening reads everything, and a write is
+// one transaction. `Storage.open` without a callback rejects with `locked` while another tab holds the storage.
 /**
- * Creates a storage in the IndexedDB database `name`, so that data survives a reload. It creates the database if needed.
+ * Creates a storage in the IndexedDB database `name`, so that data survives a reload. It creates the database if
+ * needed.
  *
- * Opening rejects with the `StorageError` code `failed` without Web Locks or IndexedDB, as in some private windows and in server
- * rendering. Call `navigator.storage.persist()` so that the browser does not evict the data.
+ * Opening rejects with the `StorageError` code `failed` without Web Locks or IndexedDB, as in some private windows and
+ * in server rendering. Call `navigator.storage.persist()` so that the browser does not evict the data.
  *
  * @example
  * ```ts
@@ -67,7 +69,8 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
         ...(uncopiedId && { uncopiedId }),
         close: () => opened.close().finally(release),
         closeNow(changes) {
-          // The write is requested before the lock is free. IndexedDB runs it before a read that another tab requests later.
+          // The write is requested before the lock is free. IndexedDB runs it before a read that another tab requests
+          // later.
           opened.closeNow(changes)
           release()
         },

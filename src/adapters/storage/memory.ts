@@ -1,7 +1,8 @@
 /**
  * An in-memory storage that outlasts its store, so that tests can crash a store and reopen it.
  *
- * It behaves like a disk at its worst: a write is safe only after its promise resolves, and a crash loses or tears pending writes.
+ * It behaves like a disk at its worst: a write is safe only after its promise resolves, and a crash loses or tears
+ * pending writes.
  */
 import {
   type RecordChange,

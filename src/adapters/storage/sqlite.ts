@@ -1,8 +1,10 @@
 /**
- * Storages in a SQLite database that the application has opened. `abstract-level.ts` adds the checksums and the order of writes.
+ * Storages in a SQLite database that the application has opened. `abstract-level.ts` adds the checksums and the order
+ * of writes.
  *
- * `meldkit_records` has the records of all storages. `meldkit_storages` counts the writes to each. A session writes only if that
- * count is the one it last saw, which fences off other connections without a lock that a crash could leave behind.
+ * `meldkit_records` has the records of all storages. `meldkit_storages` counts the writes to each. A session writes
+ * only if that count is the one it last saw, which fences off other connections without a lock that a crash could leave
+ * behind.
  */
 
 import { concatBytes } from '../../codec/byte-values'
@@ -10,7 +12,10 @@ import { InvariantError, invariant, kindOf, show } from '../../core/base/error'
 import { type Storage, StorageError, type StorageSession } from '../../store/adapter'
 import { type LevelLike, type LevelOperation, openLevel, textOf } from './abstract-level'
 
-/** A database of `better-sqlite3`, `bun:sqlite`, `node:sqlite` or `expo-sqlite`, or the `ctx.storage` of a Durable Object. */
+/**
+ * A database of `better-sqlite3`, `bun:sqlite`, `node:sqlite` or `expo-sqlite`, or the `ctx.storage` of a Durable
+ * Object.
+ */
 export type SqliteDatabase = SyncDatabase | ExpoDatabase | DurableStorage
 
 type Value = string | number | Uint8Array
@@ -41,7 +46,8 @@ interface DurableStorage {
 }
 
 /**
- * Creates a storage in your SQLite database. Storages with different names share the database, and closing one leaves it open.
+ * Creates a storage in your SQLite database. Storages with different names share the database, and closing one leaves
+ * it open.
  *
  * @param name Default: the empty string.
  * @throws InvariantError `argument` if the driver is not supported.
@@ -96,7 +102,9 @@ export async function sqliteNames(database: SqliteDatabase): Promise<string[]> {
   return connectionOf(database, 'sqliteNames').transact(readNames())
 }
 
-/** A transaction yields its statements and receives their rows, so synchronous and asynchronous drivers can both run it. */
+/**
+ * A transaction yields its statements and receives their rows, so synchronous and asynchronous drivers can both run it.
+ */
 type Transaction<T> = Generator<[sql: string, ...values: Value[]], T, Row[]>
 /** Commits a transaction, or rolls it back and rejects. */
 type Transact = <T>(transaction: Transaction<T>) => Promise<T>

@@ -13,8 +13,9 @@ interface Tab {
 const tabKey = 'meldkit tab'
 
 /**
- * An id that a tab keeps while it is reloaded. Copies of the database do not have it: browser profiles are restored and moved to other
- * devices, and tests begin with saved databases. Undefined where there are no tabs, as in workers, and where a browser does not know `strict`.
+ * An id that a tab keeps while it is reloaded. Copies of the database do not have it: browser profiles are restored and
+ * moved to other devices, and tests begin with saved databases. Undefined where there are no tabs, as in workers, and
+ * where a browser does not know `strict`.
  */
 export function tabId(): string | undefined {
   try {

@@ -1,9 +1,10 @@
 /**
- * Connects the tabs, frames and workers of one origin through a `BroadcastChannel`; on Node, the threads of one process.
+ * Connects the tabs, frames and workers of one origin through a `BroadcastChannel`; on Node, the threads of one
+ * process.
  *
- * The channel is a bus: everybody hears everything. Each participant draws a number and says that it is there; each pair then
- * makes a connection of its own, whose messages name both numbers. Left out: contexts of other origins, for which there are
- * ports; and secrets: every script of the origin can listen.
+ * The channel is a bus: everybody hears everything. Each participant draws a number and says that it is there; each
+ * pair then makes a connection of its own, whose messages name both numbers. Left out: contexts of other origins, for
+ * which there are ports; and secrets: every script of the origin can listen.
  */
 import { InvariantError } from '../../core/base/error'
 import type { Transport, TransportHost } from '../../store/adapter'
@@ -41,11 +42,11 @@ interface Post {
 /** Ways that are not open are forgotten when there are more than this: the tabs that they led to are gone. */
 const closedWaysMax = 64
 
-// A full mesh: n tabs have n × (n - 1) / 2 connections. The platform copies each frame to every participant, not only to its
-// recipient.
+// A full mesh: n tabs have n × (n - 1) / 2 connections. The platform copies each frame to every participant, not only
+// to its recipient.
 /**
- * Creates a transport that syncs all tabs, frames and workers of an origin that use the same `name`. Use one name per document or
- * store.
+ * Creates a transport that syncs all tabs, frames and workers of an origin that use the same `name`. Use one name per
+ * document or store.
  *
  * @throws InvariantError `argument` if there is no global `BroadcastChannel` and none was passed.
  *

@@ -1,5 +1,6 @@
 /**
- * Decides about a request before it becomes a connection, and warns operators of a server that is more open than they may think.
+ * Decides about a request before it becomes a connection, and warns operators of a server that is more open than they
+ * may think.
  *
  * Nothing that a request contains makes this throw. Left out: who may connect, which `authorize` decides.
  */
@@ -15,7 +16,9 @@ import { type OriginCheck, originIn, sameOrigin } from './origins'
 export interface Gate {
   /** Whether the page that sends it may connect. `onError` receives what the check throws. */
   readonly isOpen: (request: IncomingMessage, onError: (error: unknown) => void) => boolean
-  /** Warns if a server without `authorize` listens to other machines. Returns a function that stops waiting for that. */
+  /**
+   * Warns if a server without `authorize` listens to other machines. Returns a function that stops waiting for that.
+   */
   readonly watch: (server: EventEmitter) => () => void
 }
 

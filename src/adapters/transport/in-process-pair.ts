@@ -39,7 +39,8 @@ export function openPair(
   function close(reason: string, code: CloseCode = 'ended'): void {
     if (isClosing) return
     isClosing = true
-    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent before arrives.
+    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent
+    // before arrives.
     soon(() => {
       isOpen = false
       for (const { handlers } of ends) handlers?.closed(reason, code)

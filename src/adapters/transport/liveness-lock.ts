@@ -1,8 +1,8 @@
 /**
  * Detects a tab or worker that crashed or was terminated.
  *
- * Each holds a Web Lock while it runs, and the browser grants the lock to the waiting peers when it stops. Without Web Locks, only a
- * timeout detects it.
+ * Each holds a Web Lock while it runs, and the browser grants the lock to the waiting peers when it stops. Without Web
+ * Locks, only a timeout detects it.
  */
 
 /** Options for detecting a crashed tab or worker. */
@@ -23,7 +23,9 @@ export type LifeLocksLike = NonNullable<LifeLockOptions['locks']>
 export interface LifeLock {
   /** Whether others can wait for this participant's end. */
   readonly isHeld: () => boolean
-  /** Calls `gone` once another participant does not hold its lock any more. Does nothing while that is awaited already. */
+  /**
+   * Calls `gone` once another participant does not hold its lock any more. Does nothing while that is awaited already.
+   */
   readonly awaitEnd: (other: string, gone: () => void) => void
   readonly forget: (other: string) => void
   /** Releases the lock and ends all waits. */

@@ -1,8 +1,8 @@
 /**
  * Connects two contexts through a `MessagePort`: a page and its worker, frames and windows, or Node threads.
  *
- * A browser port does not report that its peer has stopped. Within one origin a Web Lock detects it, and otherwise `keepAliveMs`
- * does. The transport trusts the holder of the other port.
+ * A browser port does not report that its peer has stopped. Within one origin a Web Lock detects it, and otherwise
+ * `keepAliveMs` does. The transport trusts the holder of the other port.
  */
 import type { Transport } from '../../store/adapter'
 import type { Backoff } from './backoff'
@@ -12,7 +12,10 @@ import { portWay } from './port-connection'
 export type { Backoff } from './backoff'
 export type { LifeLockOptions } from './liveness-lock'
 
-/** The part of `MessagePort` that the transport uses. Browser ports, `worker_threads` ports and a `Worker` all provide it. */
+/**
+ * The part of `MessagePort` that the transport uses. Browser ports, `worker_threads` ports and a `Worker` all provide
+ * it.
+ */
 export interface MessagePortLike {
   postMessage(message: unknown): void
   addEventListener(type: string, listener: (event: object) => void): void
@@ -26,8 +29,8 @@ export interface MessagePortOptions extends Backoff, LifeLockOptions {
   readonly label?: string
 }
 
-// The platform copies each frame once. A port does not report its queue, so `bufferedBytes` counts the frames that the peer has not
-// confirmed.
+// The platform copies each frame once. A port does not report its queue, so `bufferedBytes` counts the frames that the
+// peer has not confirmed.
 /**
  * Creates a transport over a `MessagePort`, for example between a page and its worker.
  *

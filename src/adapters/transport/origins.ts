@@ -12,7 +12,10 @@ export type OriginCheck = (origin: string | undefined, request: IncomingMessage)
 /** An origin, with any scheme, such as `capacitor://localhost`. */
 const originForm = /^[a-z][a-z\d+.-]*:\/\/[^\s/\\?#@*]+\/?$/i
 
-/** Writes an origin in one way: lower case, without its default port and a dot at the end. Returns undefined for other text. */
+/**
+ * Writes an origin in one way: lower case, without its default port and a dot at the end. Returns undefined for other
+ * text.
+ */
 function normalized(origin: string): string | undefined {
   if (!originForm.test(origin) || !URL.canParse(origin)) return undefined
   const { protocol, host } = new URL(origin)
@@ -22,8 +25,8 @@ function normalized(origin: string): string | undefined {
 /**
  * Accepts pages from the server's own host and port, and clients that are not browsers. Pass it as `isOriginAllowed`.
  *
- * Behind a proxy it compares with `X-Forwarded-Host`, or with `Host` if the proxy forwards that. On localhost or a local network use
- * `allowedOrigins`, because any site can point its own name at such an address.
+ * Behind a proxy it compares with `X-Forwarded-Host`, or with `Host` if the proxy forwards that. On localhost or a
+ * local network use `allowedOrigins`, because any site can point its own name at such an address.
  *
  * @example
  * ```ts

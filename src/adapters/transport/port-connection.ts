@@ -1,11 +1,11 @@
 /**
- * One connection over something that carries messages in order and says nothing of who listens: ports, and channels of which
- * each pair of members makes one.
+ * One connection over something that carries messages in order and says nothing of who listens: ports, and channels of
+ * which each pair of members makes one.
  *
- * Both sides say `open` with a number of their own until they have heard the number of the other. Every other message names the
- * number of the side it is for, so that what belongs to an earlier connection is not taken for this one. Frames are confirmed
- * every so many bytes, which makes what waits known. A side that pauses after a loss does not answer; the one that pauses longer
- * says `open`.
+ * Both sides say `open` with a number of their own until they have heard the number of the other. Every other message
+ * names the number of the side it is for, so that what belongs to an earlier connection is not taken for this one.
+ * Frames are confirmed every so many bytes, which makes what waits known. A side that pauses after a loss does not
+ * answer; the one that pauses longer says `open`.
  */
 import { escapeControls } from '../../core/base/escape'
 import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
@@ -31,7 +31,9 @@ export interface PortWay {
   readonly isOpen: () => boolean
 }
 
-/** Each time that so many bytes were taken, the other side is told. `store/connections/outbound-queue.ts` relies on it. */
+/**
+ * Each time that so many bytes were taken, the other side is told. `store/connections/outbound-queue.ts` relies on it.
+ */
 const confirmBytes = 64 * 1024
 
 const reasonLengthMax = 200

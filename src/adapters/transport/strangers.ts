@@ -1,5 +1,6 @@
 /**
- * Bounds what clients can take from a server before `authorize` has let them in: bytes, and places among its connections.
+ * Bounds what clients can take from a server before `authorize` has let them in: bytes, and places among its
+ * connections.
  */
 import type { Duplex } from 'node:stream'
 
@@ -15,7 +16,10 @@ export interface Client {
 /** The longest handshake, and what stands around its parts. */
 const strangerBytesMax = 20 * 1024
 
-/** Calls `exceeded` once if a stranger sends more than a handshake has. Counts what comes from the socket, whole messages or not. */
+/**
+ * Calls `exceeded` once if a stranger sends more than a handshake has. Counts what comes from the socket, whole
+ * messages or not.
+ */
 export function limitStranger(socket: Duplex, isStranger: () => boolean, exceeded: (reason: string) => void): void {
   let bytes = 0
   function count(chunk: Uint8Array): void {
@@ -28,8 +32,8 @@ export function limitStranger(socket: Duplex, isStranger: () => boolean, exceede
 }
 
 /**
- * Returns whether there is room for one more client. Strangers never keep others out: the oldest one gives way, of the address that has
- * the most.
+ * Returns whether there is room for one more client. Strangers never keep others out: the oldest one gives way, of the
+ * address that has the most.
  */
 export function makeRoom(clients: ReadonlySet<Client>, most: number): boolean {
   if (clients.size < most) return true

@@ -18,10 +18,16 @@ export interface UpgradeTaker {
   readonly take: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
 }
 
-/** The takers of each server, the newest last: a program that opens a store again may not have closed the one before yet. */
+/**
+ * The takers of each server, the newest last: a program that opens a store again may not have closed the one before
+ * yet.
+ */
 const takersOf = new WeakMap<EventEmitter, readonly UpgradeTaker[]>()
 
-/** Takes the upgrades that are for one taker. Returns a function that ends that; after the last nothing is left on the server. */
+/**
+ * Takes the upgrades that are for one taker. Returns a function that ends that; after the last nothing is left on the
+ * server.
+ */
 export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => void {
   const before = takersOf.get(server)
   if (before === undefined) server.on('upgrade', upgrade)
@@ -63,7 +69,10 @@ function endUnanswered(socket: Socket): void {
   socket.once('close', () => clearTimeout(timer))
 }
 
-/** The taker of a path comes first, then that of the longest prefix. One without a path gets the rest; when others listen, too, only what names our subprotocol. */
+/**
+ * The taker of a path comes first, then that of the longest prefix. One without a path gets the rest; when others
+ * listen, too, only what names our subprotocol.
+ */
 function takerOf(
   takers: readonly UpgradeTaker[],
   { url = '/', headers }: IncomingMessage,

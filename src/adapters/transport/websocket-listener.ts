@@ -1,8 +1,9 @@
 /**
  * Accepts WebSocket connections on Node with the package ws, on its own port or on the application's HTTP server.
  *
- * Oversized frames are rejected before they are buffered. Compression is off, because it costs memory per connection and lets a
- * short message expand into a large one. Encryption is left to the HTTPS server or a proxy, and authentication to `authorize`.
+ * Oversized frames are rejected before they are buffered. Compression is off, because it costs memory per connection
+ * and lets a short message expand into a large one. Encryption is left to the HTTPS server or a proxy, and
+ * authentication to `authorize`.
  */
 import type { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
@@ -26,9 +27,11 @@ export interface WebSocketServerOptions {
   /** An existing HTTP or HTTPS server to accept upgrades from. It keeps running when the store closes. */
   readonly server?: EventEmitter
   /**
-   * The only path to accept. Other requests go to the other `upgrade` listeners of `server`, or get a 404 if there are none.
+   * The only path to accept. Other requests go to the other `upgrade` listeners of `server`, or get a 404 if there are
+   * none.
    *
-   * Default: any path. If `server` has other listeners, only requests for the subprotocol `meldkit.1` are then accepted.
+   * Default: any path. If `server` has other listeners, only requests for the subprotocol `meldkit.1` are then
+   * accepted.
    */
   readonly path?: string
   /** The origins whose pages may connect, such as `['https://app.example']`. Default: all origins. */
@@ -38,8 +41,8 @@ export interface WebSocketServerOptions {
   /** The number of unsent bytes at which a slow client is disconnected. Default: 8 MiB. */
   readonly bufferedBytesMax?: number
   /**
-   * The maximum number of connections. At the limit, a new client displaces one that is not authorized yet, or is rejected. Default:
-   * 1,024.
+   * The maximum number of connections. At the limit, a new client displaces one that is not authorized yet, or is
+   * rejected. Default: 1,024.
    */
   readonly connectionsMax?: number
   /** The time in milliseconds that a client has to send its request, with `port`. Default: 10,000. */
@@ -250,8 +253,8 @@ const shortBytes = 1024
 const isBun = 'Bun' in globalThis
 
 /**
- * A whole WebSocket message as a server sends it (RFC 6455, section 5.2), to be written to the socket in one piece. The package ws writes its
- * head and its body apart, which takes as long again.
+ * A whole WebSocket message as a server sends it (RFC 6455, section 5.2), to be written to the socket in one piece. The
+ * package ws writes its head and its body apart, which takes as long again.
  */
 function binaryMessage(body: Uint8Array): Buffer {
   const headBytes = body.length < 126 ? 2 : 4

@@ -6,8 +6,8 @@ export type { WebSocketServerOptions, WebSocketServerTransport }
 
 // Each frame is copied once, out of the socket's buffers.
 /**
- * Creates a transport that accepts WebSocket clients, for Node. Without `authorize` in `open`, every client can read and change all
- * data.
+ * Creates a transport that accepts WebSocket clients, for Node. Without `authorize` in `open`, every client can read
+ * and change all data.
  *
  * @throws InvariantError `argument` unless exactly one of `port` and `server` is passed.
  *

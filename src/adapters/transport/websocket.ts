@@ -1,8 +1,10 @@
 /**
- * Connects to a WebSocket server, in browsers and on Node from version 22 on; on Node 20 pass the `WebSocket` of the package ws.
+ * Connects to a WebSocket server, in browsers and on Node from version 22 on; on Node 20 pass the `WebSocket` of the
+ * package ws.
  *
- * Lost connections are made again, with growing, jittered waits, unless the server says that retrying is useless. Encryption is the `wss:` of the address; what the server
- * learns of the client is its request and its hello. Left out: the server, see `websocket-server.ts`.
+ * Lost connections are made again, with growing, jittered waits, unless the server says that retrying is useless.
+ * Encryption is the `wss:` of the address; what the server learns of the client is its request and its hello. Left out:
+ * the server, see `websocket-server.ts`.
  */
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
@@ -36,13 +38,17 @@ export interface WebSocketLike {
 
 /** Options of `webSocket`. */
 export interface WebSocketOptions extends Backoff {
-  /** The WebSocket class. Default: the global one. On Node 20, pass the one from `ws`. To set socket options, pass a subclass. */
+  /**
+   * The WebSocket class. Default: the global one. On Node 20, pass the one from `ws`. To set socket options, pass a
+   * subclass.
+   */
   readonly WebSocket?: new (
     url: string,
     protocols: string[],
   ) => WebSocketLike
   /**
-   * Returns the address for each attempt, so that it can contain a short-lived token. Default: the first argument of `webSocket`.
+   * Returns the address for each attempt, so that it can contain a short-lived token. Default: the first argument of
+   * `webSocket`.
    *
    * If it throws, rejects or exceeds `connectMs`, the transport retries after the usual delay and reports no error.
    */
@@ -86,8 +92,8 @@ export const subprotocol = 'meldkit.1'
 /**
  * Creates a transport that connects to a WebSocket server and reconnects automatically.
  *
- * @throws InvariantError `argument` if there is no global `WebSocket` and none was passed. `open` rejects with the same code if
- * `url` is not a WebSocket address.
+ * @throws InvariantError `argument` if there is no global `WebSocket` and none was passed. `open` rejects with the same
+ * code if `url` is not a WebSocket address.
  *
  * @example
  * ```ts
@@ -196,7 +202,10 @@ function keepConnected(
     }
   }
 
-  /** What the browser says is a reason to look, not a proof: a connection that answers stays, and attempts go on in any case. */
+  /**
+   * What the browser says is a reason to look, not a proof: a connection that answers stays, and attempts go on in any
+   * case.
+   */
   function networkChanged(event: NetworkEvent): void {
     if (event !== 'visible') socket?.doubt(event)
     if (event !== 'offline' && !isFinal) now()
@@ -228,7 +237,10 @@ function keepConnected(
 /** A socket, open or not yet. */
 interface FollowedSocket {
   readonly end: (reason: string) => void
-  /** The network has changed: an open connection is to answer, and an attempt over a network that was not there begins again. */
+  /**
+   * The network has changed: an open connection is to answer, and an attempt over a network that was not there begins
+   * again.
+   */
   readonly doubt: (event: NetworkEvent) => void
 }
 
@@ -270,7 +282,8 @@ function followSocket(
   }
   socket.onclose = ({ reason, code }: { readonly reason: string; readonly code: number }) =>
     end(escapeControls(reason) || 'the connection was lost', code)
-  // Some releases of Node 22 fire no `close` after a failed attempt. On an open socket, the `close` that follows has the reason.
+  // Some releases of Node 22 fire no `close` after a failed attempt. On an open socket, the `close` that follows has
+  // the reason.
   socket.onerror = () => {
     if (openedAt === undefined) end('no connection')
   }

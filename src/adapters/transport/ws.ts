@@ -1,4 +1,6 @@
-/** The package ws. It is imported as a whole, so that an old version gets an explanation instead of a missing export. */
+/**
+ * The package ws. It is imported as a whole, so that an old version gets an explanation instead of a missing export.
+ */
 import * as ws from 'ws'
 import { checkPeer } from '../../core/base/peer-version'
 

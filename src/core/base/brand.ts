@@ -1,7 +1,8 @@
 /**
  * Nominal types, for strings or numbers that must not be mixed up.
  *
- * A brand exists only at compile time. Each brand has one constructor that checks its input, and no other file casts to it.
+ * A brand exists only at compile time. Each brand has one constructor that checks its input, and no other file casts to
+ * it.
  */
 
 declare const brand: unique symbol

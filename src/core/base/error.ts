@@ -1,8 +1,8 @@
 /**
  * The error class for incorrect use of the library, and helpers that build its messages.
  *
- * Expected outcomes, such as a missed quorum, are values (`outcome.ts`). Malformed bytes cause a `DecodeError`. Each message states
- * what was expected, what was received, and what to do.
+ * Expected outcomes, such as a missed quorum, are values (`outcome.ts`). Malformed bytes cause a `DecodeError`. Each
+ * message states what was expected, what was received, and what to do.
  */
 
 /** The `code` of an {@link InvariantError}. Compare the code in programs, because messages may change. */
@@ -71,8 +71,9 @@ export function invariant(fact: boolean, code: InvariantCode, message: () => str
 }
 
 /**
- * Returns `message`. A production bundle has the details in its place, or else the values in the message, and a link to the section of
- * docs/errors.md (see scripts/short-messages.mjs). Not for texts that users see or programs read, such as the reason of an outcome.
+ * Returns `message`. A production bundle has the details in its place, or else the values in the message, and a link to
+ * the section of docs/errors.md (see scripts/short-messages.mjs). Not for texts that users see or programs read, such
+ * as the reason of an outcome.
  */
 export function explained(_section: string, message: string, ..._details: unknown[]): string {
   return message
@@ -89,7 +90,9 @@ export function kindOf(value: unknown): string {
     : 'an object with a custom prototype'
 }
 
-/** The text of a value as `show` has it, but for what JSON shows nothing or something else of: a Map, a Date, a bigint. */
+/**
+ * The text of a value as `show` has it, but for what JSON shows nothing or something else of: a Map, a Date, a bigint.
+ */
 export function showKind(value: unknown): string {
   const kind = kindOf(value)
   return kind === 'a bigint' || (/^an? [A-Z]/.test(kind) && !Array.isArray(value)) ? kind : show(value)

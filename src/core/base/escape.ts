@@ -1,4 +1,7 @@
-/** Makes text of others safe for logs and terminals, where some characters are commands. Left out: HTML, see `lab/check/html.ts`. */
+/**
+ * Makes text of others safe for logs and terminals, where some characters are commands. Left out: HTML, see
+ * `lab/check/html.ts`.
+ */
 
 /** Control characters, line and paragraph separators, and what changes the direction of writing. */
 const controls = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu

@@ -1,9 +1,9 @@
 /**
- * Facades: frozen objects that read from a structure behind them. Tools that look into an object find its content there, and
- * cloning it fails with a hint.
+ * Facades: frozen objects that read from a structure behind them. Tools that look into an object find its content
+ * there, and cloning it fails with a hint.
  *
- * `structuredClone` (and so `postMessage` and IndexedDB), `deepEqual` and the console of Node look at own properties only;
- * without any, all facades would be `{}` to them. Left out: being cloned, for which the language has no hook.
+ * `structuredClone` (and so `postMessage` and IndexedDB), `deepEqual` and the console of Node look at own properties
+ * only; without any, all facades would be `{}` to them. Left out: being cloned, for which the language has no hook.
  */
 
 /** Where a facade keeps what it reads from; tools do not see it. */

@@ -1,8 +1,8 @@
 /**
  * How many bytes of memory an immutable value takes, about: what it shares with other values counts in full.
  *
- * Large parts are remembered by identity, as in `memo.ts`, so after a change only what is new is counted. Lists that versions
- * share only grow at their end: then the new items are added.
+ * Large parts are remembered by identity, as in `memo.ts`, so after a change only what is new is counted. Lists that
+ * versions share only grow at their end: then the new items are added.
  */
 
 /** The property of an object, whose other ones are computed from it, that is counted for it. */
@@ -58,7 +58,10 @@ function sizeOfObject(of: Fields): number {
   return bytes
 }
 
-/** Whether it is a node of a persistent tree. Users' values and single writes are plain objects, also those of another realm. */
+/**
+ * Whether it is a node of a persistent tree. Users' values and single writes are plain objects, also those of another
+ * realm.
+ */
 export function hasClass(of: object): boolean {
   const prototype = Object.getPrototypeOf(of) as object | null
   return prototype !== null && Object.getPrototypeOf(prototype) !== null

@@ -1,8 +1,9 @@
 /**
  * A protocol as a pure state machine.
  *
- * Time, random numbers and messages arrive in events. Sends, timers and replies are returned as effects. So steps can be replayed
- * and simulated, and production runs the same code as the simulator. The store or the simulator executes the effects.
+ * Time, random numbers and messages arrive in events. Sends, timers and replies are returned as effects. So steps can
+ * be replayed and simulated, and production runs the same code as the simulator. The store or the simulator executes
+ * the effects.
  */
 
 /** The result of a step: the next state, and the effects to execute in order. */

@@ -1,12 +1,12 @@
 /**
  * A logarithm and an exponential with bit-identical results on every JavaScript engine.
  *
- * `Math.log` and `Math.exp` may differ in the last bits between engines, which would change simulations and placements. These
- * functions use only + − × ÷, comparisons and `Math.round`, which IEEE 754 and the language specify exactly. They are 7 (`exp`) to
- * 20 (`ln`) times slower.
+ * `Math.log` and `Math.exp` may differ in the last bits between engines, which would change simulations and placements.
+ * These functions use only + − × ÷, comparisons and `Math.round`, which IEEE 754 and the language specify exactly. They
+ * are 7 (`exp`) to 20 (`ln`) times slower.
  *
- * Source: the reductions of fdlibm (Sun Microsystems, 1993), with ln 2 in two parts. Instead of fitted polynomials we sum the Taylor
- * and atanh series, whose remainders can be bounded by hand.
+ * Source: the reductions of fdlibm (Sun Microsystems, 1993), with ln 2 in two parts. Instead of fitted polynomials we
+ * sum the Taylor and atanh series, whose remainders can be bounded by hand.
  */
 
 /** ln 2 rounded to 32 bits, so that times a whole number of up to 21 bits it is exact; and what is missing. */

@@ -1,8 +1,8 @@
 /**
  * Caches results by the identity of an immutable object.
  *
- * This is the cache of the pure core. It only affects speed and the identity of results. It has no size limit, because an entry is
- * garbage-collected with its key.
+ * This is the cache of the pure core. It only affects speed and the identity of results. It has no size limit, because
+ * an entry is garbage-collected with its key.
  */
 
 /**
@@ -38,8 +38,8 @@ export function once<Made extends object>(make: () => Made): () => Made {
 }
 
 /**
- * Returns the first value that was passed for a class. Lazy modules get copies of constants but share classes, so this keeps a constant
- * comparable with `===`.
+ * Returns the first value that was passed for a class. Lazy modules get copies of constants but share classes, so this
+ * keeps a constant comparable with `===`.
  */
 export function sharedBy<Value>(owner: object, value: Value): Value {
   const holder = owner as { shared?: Value }

@@ -1,8 +1,8 @@
 /**
  * Operation ids, which identify an attempt so that an unknown outcome can be resolved later.
  *
- * A retry reuses the id of the first attempt, so a store that remembers ids applies it at most once. The format is `replica/number`,
- * split at the last `/`. `base` does not know replica ids, so it checks only what this format needs.
+ * A retry reuses the id of the first attempt, so a store that remembers ids applies it at most once. The format is
+ * `replica/number`, split at the last `/`. `base` does not know replica ids, so it checks only what this format needs.
  */
 import type { Brand } from './brand'
 import { invariant, show } from './error'

@@ -1,9 +1,9 @@
 /**
  * The three outcomes of an operation that involves other replicas.
  *
- * Over a network, an operation that did not succeed has either certainly failed or may still take effect. Code that confuses the two
- * charges a card twice. So `unknown` is a separate value, with the operation id for a retry. There is no `unwrap` that throws,
- * because it would merge the two cases again.
+ * Over a network, an operation that did not succeed has either certainly failed or may still take effect. Code that
+ * confuses the two charges a card twice. So `unknown` is a separate value, with the operation id for a retry. There is
+ * no `unwrap` that throws, because it would merge the two cases again.
  */
 import type { OperationId } from './operation-id'
 

@@ -1,4 +1,7 @@
-/** Optional peer dependencies accept every version, so that they never block an install. Their entry points check them instead. */
+/**
+ * Optional peer dependencies accept every version, so that they never block an install. Their entry points check them
+ * instead.
+ */
 import { invariant } from './error'
 
 /**

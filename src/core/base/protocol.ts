@@ -1,9 +1,9 @@
 /**
  * The events and effects that all state machines of a node use.
  *
- * A protocol creates one machine per node. The runtime or the simulator turns messages, timers, disk results and requests into
- * events, and executes the effects in order. Each event carries two clocks and a random number. No event reports reachability: a
- * protocol infers it from replies.
+ * A protocol creates one machine per node. The runtime or the simulator turns messages, timers, disk results and
+ * requests into events, and executes the effects in order. Each event carries two clocks and a random number. No event
+ * reports reachability: a protocol infers it from replies.
  */
 import type { Machine } from './machine'
 import type { OperationId } from './operation-id'
@@ -73,5 +73,8 @@ export type Protocol<State, Message = unknown, Request = unknown, Reply = unknow
   self: Self,
 ) => Machine<State, ProtocolEvent<Message, Request, Stored>, ProtocolEffect<Message, Reply, Stored>>
 
-/** A storage lists this key among its records, or as damaged, if it has lost writes and cannot tell which. The node deletes it. */
+/**
+ * A storage lists this key among its records, or as damaged, if it has lost writes and cannot tell which. The node
+ * deletes it.
+ */
 export const lostWrites = 'recovery/lost-writes'

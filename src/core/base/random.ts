@@ -1,5 +1,6 @@
 /**
- * Seeded random numbers as values: a draw gives the number and the next generator, and the old one still gives the same.
+ * Seeded random numbers as values: a draw gives the number and the next generator, and the old one still gives the
+ * same.
  *
  * For simulations, jitter and generated histories, where a run must repeat from its seed on every engine. All integer
  * arithmetic on 32 bits. Left out: secrets. Whoever sees a few numbers knows the rest; ids come from the shell's

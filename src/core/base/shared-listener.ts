@@ -1,13 +1,13 @@
 /**
  * One listener on a source of events for all who subscribe to it here.
  *
- * Node warns of a leak when more than ten listen to one event of an object. Programs share such objects on purpose: a signal for all that a
- * request waits for, a pool for all stores. Left out: telling subscribers what the event was.
+ * Node warns of a leak when more than ten listen to one event of an object. Programs share such objects on purpose: a
+ * signal for all that a request waits for, a pool for all stores. Left out: telling subscribers what the event was.
  */
 
 /**
- * Returns a function that subscribes to a source and returns an unsubscribe function. `listen` is called for the first subscriber of a
- * source, and what it returns after the last.
+ * Returns a function that subscribes to a source and returns an unsubscribe function. `listen` is called for the first
+ * subscriber of a source, and what it returns after the last.
  */
 export function sharedListener<Source extends object>(
   listen: (source: Source, tell: () => void) => () => void,

@@ -1,4 +1,7 @@
-/** Slices and concatenates B+trees in O(log n). The results share nodes with the inputs. To split a tree, use two slices. */
+/**
+ * Slices and concatenates B+trees in O(log n). The results share nodes with the inputs. To split a tree, use two
+ * slices.
+ */
 import { type BTree, requireRange, treeOf } from './b-tree'
 import { type BTreeNode, combined, innerOf, rootOf } from './b-tree-node'
 import { spliceNode } from './b-tree-splice'

@@ -1,13 +1,16 @@
 /**
  * Compares two versions of a B+tree and skips the nodes that they share.
  *
- * On each level, shared nodes (`===`) are anchors, and only the nodes between anchors are expanded. Related versions cost a few
- * paths, and unrelated trees cost their size. The result is not minimal: all edits between two shared leaves become one change,
- * trimmed at both ends.
+ * On each level, shared nodes (`===`) are anchors, and only the nodes between anchors are expanded. Related versions
+ * cost a few paths, and unrelated trees cost their size. The result is not minimal: all edits between two shared leaves
+ * become one change, trimmed at both ends.
  */
 import type { BTreeNode } from './b-tree-node'
 
-/** A change from `bTreeDiff`: `inserted` replaces `removed`, at index `before` in the old tree and `after` in the new one. */
+/**
+ * A change from `bTreeDiff`: `inserted` replaces `removed`, at index `before` in the old tree and `after` in the new
+ * one.
+ */
 export interface BTreeChange<Item> {
   readonly before: number
   readonly after: number

@@ -1,15 +1,16 @@
 /**
  * Creates, splits, merges and measures the nodes of the persistent B+tree.
  *
- * Used only by `b-tree*.ts` and by the cursors in `types/sequences/`. Every node except the root has 8 to 32 items or children, and
- * all leaves have the same depth. The shape depends on the edit history, so equal content may have different shapes.
+ * Used only by `b-tree*.ts` and by the cursors in `types/sequences/`. Every node except the root has 8 to 32 items or
+ * children, and all leaves have the same depth. The shape depends on the edit history, so equal content may have
+ * different shapes.
  */
 
 /**
  * A monoid that sums the items of a tree. `plus` must be associative, with `zero` as its identity.
  *
- * The optional `minus` makes updates cheaper: one subtraction per level instead of up to 32 additions. It requires `minus(plus(a,
- * b), b) = a` and a commutative `plus`.
+ * The optional `minus` makes updates cheaper: one subtraction per level instead of up to 32 additions. It requires
+ * `minus(plus(a, b), b) = a` and a commutative `plus`.
  */
 export interface Measure<Item, Sum> {
   readonly zero: Sum
@@ -34,7 +35,9 @@ export interface BTreeNode<Item, Sum> {
 export const slotsMax = 32
 /** The fewest, but for the root: a quarter, so that a node just split or merged is far from the next such change. */
 export const slotsMin = 8
-/** What stays left when an append splits a node, so that building from left to right leaves nodes three quarters full. */
+/**
+ * What stays left when an append splits a node, so that building from left to right leaves nodes three quarters full.
+ */
 const keptOnAppend = 24
 
 const none: readonly never[] = /* @__PURE__ */ Object.freeze([])

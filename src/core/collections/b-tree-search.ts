@@ -1,8 +1,8 @@
 /**
  * Searches a B+tree and sums ranges in O(log n).
  *
- * A search uses either a running sum (to find the 1,000th visible letter) or the order of sorted items. Unsorted items cannot be
- * searched.
+ * A search uses either a running sum (to find the 1,000th visible letter) or the order of sorted items. Unsorted items
+ * cannot be searched.
  */
 import { type BTreeReading, requireRange } from './b-tree'
 import type { BTreeNode, Measure } from './b-tree-node'

@@ -79,7 +79,8 @@ export function bTreeGet<Item>(tree: { readonly root: BTreeNode<Item, unknown> }
 }
 
 /**
- * Returns a tree in which `put` replaces `drop` items at index `at`, or the same tree for an empty edit. O(put + log n).
+ * Returns a tree in which `put` replaces `drop` items at index `at`, or the same tree for an empty edit. O(put + log
+ * n).
  *
  * @throws InvariantError `argument` unless `at` and `drop` are whole numbers that describe a range within the tree.
  *
@@ -121,7 +122,8 @@ export function bTreeInsert<Item, Sum>(tree: BTree<Item, Sum>, at: number, item:
 }
 
 /**
- * Returns a tree with the item at `at` replaced, or the same tree if the item is identical. O(log n). Throws like `bTreeSplice`.
+ * Returns a tree with the item at `at` replaced, or the same tree if the item is identical. O(log n). Throws like
+ * `bTreeSplice`.
  *
  * @example
  * ```ts

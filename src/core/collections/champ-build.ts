@@ -27,8 +27,8 @@ export function champFrom<Key extends Scalar, Value>(
 }
 
 /**
- * The same with values that are made in the map's order, so that they lie in memory as a walk meets them. Of equal keys the last
- * counts.
+ * The same with values that are made in the map's order, so that they lie in memory as a walk meets them. Of equal keys
+ * the last counts.
  */
 export function buildChamp<Key extends Scalar, Value>(
   keys: readonly Key[],

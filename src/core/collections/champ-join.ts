@@ -1,8 +1,8 @@
 /**
  * Joins and compares two persistent maps node by node, and skips the nodes that they share.
  *
- * The cost is O(d log n) for d differing entries with shared structure, and O(n) without. The result reuses the nodes of `a`
- * wherever possible, so a merge preserves local references.
+ * The cost is O(d log n) for d differing entries with shared structure, and O(n) without. The result reuses the nodes
+ * of `a` wherever possible, so a merge preserves local references.
  */
 import {
   type AnyChamp,
@@ -120,8 +120,8 @@ function joinEntry(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
 }
 
 /**
- * The join of two nodes with slots at the same places, as versions with shared structure mostly have: slot by slot, with
- * a copy at the first difference. Undefined when the keys at one place differ.
+ * The join of two nodes with slots at the same places, as versions with shared structure mostly have: slot by slot,
+ * with a copy at the first difference. Undefined when the keys at one place differ.
  */
 function joinAlike(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyChamp | undefined {
   const data = dataLength(a)

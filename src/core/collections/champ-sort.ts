@@ -23,8 +23,8 @@ export function eachSorted<Key extends Scalar, Value>(
   })
   sortByKey(order, slots as Scalar[], 0)
   for (let i = 0; i < size; i++) {
-    // Key order is random in memory. A tight loop over the next entries lets the processor fetch them all at once. It stores
-    // something in a slot of no use, or the engine would drop it.
+    // Key order is random in memory. A tight loop over the next entries lets the processor fetch them all at once. It
+    // stores something in a slot of no use, or the engine would drop it.
     if (i % 64 === 63)
       for (let next = i; next < i + 64 && next < size; next++) {
         const at = order[next] as number
@@ -39,8 +39,8 @@ export function eachSorted<Key extends Scalar, Value>(
 /**
  * Sorts indices into `keys` by their keys, which agree before the code unit `at`.
  *
- * Comparing reads each string many times, and most reads miss the processor's cache. So a few code units of each key are packed
- * into a number, the numbers are sorted, and only keys that agree in them are read again.
+ * Comparing reads each string many times, and most reads miss the processor's cache. So a few code units of each key
+ * are packed into a number, the numbers are sorted, and only keys that agree in them are read again.
  */
 function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): void {
   const { length } = order

@@ -1,15 +1,15 @@
 /**
  * A persistent hash map: a compressed hash-array mapped prefix tree (CHAMP) in canonical form.
  *
- * Equal content has an equal shape, regardless of edit order. Joins, diffs and comparisons therefore work node by node and skip
- * shared subtrees. Iteration is in hash order, which is the same on every replica.
+ * Equal content has an equal shape, regardless of edit order. Joins, diffs and comparisons therefore work node by node
+ * and skip shared subtrees. Iteration is in hash order, which is the same on every replica.
  *
- * Levels 0 to 6 use one 32-bit hash, five bits per level. Levels 7 to 13 use another hash, and so on. Many keys with one hash cost
- * seven more levels instead of quadratic time, and there are no collision nodes.
+ * Levels 0 to 6 use one 32-bit hash, five bits per level. Levels 7 to 13 use another hash, and so on. Many keys with
+ * one hash cost seven more levels instead of quadratic time, and there are no collision nodes.
  *
- * Source: Steindorfer & Vinju, "Optimizing Hash-Array Mapped Tries for Fast and Lean Immutable JVM Collections" (OOPSLA 2015),
- * section 3. Unlike the paper, we rehash below a collision, keep sub-nodes in ascending order after the entries, and count the
- * entries in every node.
+ * Source: Steindorfer & Vinju, "Optimizing Hash-Array Mapped Tries for Fast and Lean Immutable JVM Collections" (OOPSLA
+ * 2015), section 3. Unlike the paper, we rehash below a collision, keep sub-nodes in ascending order after the entries,
+ * and count the entries in every node.
  */
 import { compareKeys, hashKey, type Scalar } from './key'
 
@@ -253,8 +253,8 @@ export function champOf<Key extends Scalar, Value>(entries: Iterable<readonly [K
  *
  * `undefined` means that the key is absent, both as the argument and as the result of `change`.
  *
- * @param owner A token for batch edits. Nodes that carry it are mutated in place. Use it for one map only, and discard it before
- * sharing the result.
+ * @param owner A token for batch edits. Nodes that carry it are mutated in place. Use it for one map only, and discard
+ * it before sharing the result.
  *
  * @example
  * ```ts
@@ -356,7 +356,10 @@ function withSlot(node: AnyChamp, at: number, value: unknown, size: number, owne
   return remade(node, node.dataMap, node.nodeMap, slots, size, owner)
 }
 
-/** A node in place of another: the same object if the builder owns it. Its array has no spare room, as one that grew would. */
+/**
+ * A node in place of another: the same object if the builder owns it. Its array has no spare room, as one that grew
+ * would.
+ */
 function remade(
   node: AnyChamp,
   dataMap: number,

@@ -1,8 +1,9 @@
 /**
  * The keys of persistent maps: scalars, their hash and their total order.
  *
- * The hash is unseeded, because equal content must have an equal shape on every replica. An attacker can therefore craft collisions.
- * `champ.ts` handles them by rehashing on deeper levels. Keys are compared with `===`: -0 equals 0, and NaN is rejected on input.
+ * The hash is unseeded, because equal content must have an equal shape on every replica. An attacker can therefore
+ * craft collisions. `champ.ts` handles them by rehashing on deeper levels. Keys are compared with `===`: -0 equals 0,
+ * and NaN is rejected on input.
  */
 
 /** A value that can be a map key or a set element. */
@@ -27,7 +28,9 @@ export function hashKey(key: Scalar, round: number): number {
   return mix(hash)
 }
 
-/** The finalizer of MurmurHash3 (Appleby, public domain): a bijection in which each input bit flips half of the output. */
+/**
+ * The finalizer of MurmurHash3 (Appleby, public domain): a bijection in which each input bit flips half of the output.
+ */
 export function mix(hash: number): number {
   const a = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
   const b = Math.imul(a ^ (a >>> 13), 0xc2b2ae35)

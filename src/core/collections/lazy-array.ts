@@ -24,7 +24,9 @@ export function lazyArray<Item>(source: ArraySource<Item>, tag?: unknown): reado
   return new Proxy<Item[]>(Object.setPrototypeOf([], unread) as Item[], handler as ProxyHandler<Item[]>)
 }
 
-/** The prototype until the array is filled: `console.log` in Node looks behind a proxy, and would show an empty array. */
+/**
+ * The prototype until the array is filled: `console.log` in Node looks behind a proxy, and would show an empty array.
+ */
 const unread = /* @__PURE__ */ Object.create(Array.prototype, {
   [Symbol.for('nodejs.util.inspect.custom')]: {
     value(this: Iterable<unknown>) {

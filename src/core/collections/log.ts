@@ -2,8 +2,8 @@
  * An append-only log as a value: versions share one growing array, and each reads no further than its own length.
  *
  * Appending to the newest version writes into the shared last chunk, which no older version can see, because it lies
- * beyond their lengths; appending to an older one copies that chunk, at most 512 entries, and goes on alone. So a push is
- * O(1) amortised without a tree, and reading is two array accesses. Left out: changing or removing entries inside.
+ * beyond their lengths; appending to an older one copies that chunk, at most 512 entries, and goes on alone. So a push
+ * is O(1) amortised without a tree, and reading is two array accesses. Left out: changing or removing entries inside.
  *
  * The fields of a log are its own matter: they show what other versions appended. Compare logs by their entries.
  */

@@ -1,5 +1,6 @@
 /**
- * A persistent map that keeps the order in which names were added: a `ReadonlyMap` whose versions share their structure.
+ * A persistent map that keeps the order in which names were added: a `ReadonlyMap` whose versions share their
+ * structure.
  *
  * To set one of n values costs O(log n). To add or remove a name also copies the list of names.
  */
@@ -12,7 +13,8 @@ export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
   /**
    * The map with a value set.
    *
-   * @param owner the token of a builder that sets many: what it has made is changed in place. It is dropped before others see the map.
+   * @param owner the token of a builder that sets many: what it has made is changed in place. It is dropped before
+   * others see the map.
    */
   with(name: string, value: Value, owner?: object): OrderedMap<Value>
   without(name: string): OrderedMap<Value>

@@ -1,16 +1,19 @@
 /**
  * A persistent sorted list: a B+tree of plain arrays.
  *
- * A short list is just the array of its items, so it costs what an array costs. Any sorted array is a valid list, and its first
- * edit splits it. No node but the root is empty, and an inner root has at least two children. So `length` is 0 or 1 exactly if
- * the list has that many items. Nodes split but never join. Items must not be arrays.
+ * A short list is just the array of its items, so it costs what an array costs. Any sorted array is a valid list, and
+ * its first edit splits it. No node but the root is empty, and an inner root has at least two children. So `length` is
+ * 0 or 1 exactly if the list has that many items. Nodes split but never join. Items must not be arrays.
  */
 import { countLeading, spliced } from './search'
 
 /** The items of a leaf, or the children of an inner node. All leaves have the same depth. */
 export type Sorted<Item> = readonly Item[] | readonly Sorted<Item>[]
 
-/** Selects adjacent items: returns a negative number for an item before them, 0 for one of them, and a positive one after them. */
+/**
+ * Selects adjacent items: returns a negative number for an item before them, 0 for one of them, and a positive one
+ * after them.
+ */
 export type Selector<Item> = (item: Item) => number
 
 const slotsMax = 64
@@ -27,7 +30,9 @@ export function firstOf<Item>(list: Sorted<Item> | Item): Item | undefined {
   return first as Item | undefined
 }
 
-/** Counts the slots that begin before the selection, or before its end. The first child of an inner node always counts. */
+/**
+ * Counts the slots that begin before the selection, or before its end. The first child of an inner node always counts.
+ */
 function countSlots<Item>(node: Sorted<Item>, select: Selector<Item>, isEnd: boolean): number {
   const count = countLeading<unknown>(node, slot => {
     const order = select(firstOf(slot) as Item)
@@ -83,8 +88,8 @@ function split<Item>(slots: Sorted<Item>, isAtEnd: boolean): Sorted<Item>[] {
 }
 
 /**
- * Returns the items of `b`, but for those that it shares with `a` at its start and its end. O(log n) for versions that differ in
- * one place. Some shared items may remain.
+ * Returns the items of `b`, but for those that it shares with `a` at its start and its end. O(log n) for versions that
+ * differ in one place. Some shared items may remain.
  */
 export function unsharedItems<Item>(a: Sorted<Item>, b: Sorted<Item>): Item[] {
   let [start, endA, endB] = [0, a.length, b.length]

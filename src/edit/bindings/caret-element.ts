@@ -12,7 +12,8 @@ export function selectionColor({ color }: ShownCaret): string {
 /**
  * Returns a line with the user's name above it, or the application's own element.
  *
- * It never changes the layout: an inline element without border, margin or content in the flow takes no room, even between blocks.
+ * It never changes the layout: an inline element without border, margin or content in the flow takes no room, even
+ * between blocks.
  */
 export function caretElement(document: Document, shown: ShownCaret, render: CaretRenderer | undefined): HTMLElement {
   const caret = document.createElement('span')

@@ -1,8 +1,9 @@
 /**
  * Leads CodeMirror's `undo` and `redo` commands to the history of the store.
  *
- * `basicSetup` always includes `history()`, whose transactions bypass filters. So its state is replaced by one that records nothing. The
- * methods of that state are not public; the replacement inherits from the real one, so a method that it lacks still works.
+ * `basicSetup` always includes `history()`, whose transactions bypass filters. So its state is replaced by one that
+ * records nothing. The methods of that state are not public; the replacement inherits from the real one, so a method
+ * that it lacks still works.
  */
 
 import { historyField } from '@codemirror/commands'

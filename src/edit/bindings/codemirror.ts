@@ -26,7 +26,9 @@ import { forwardEvents } from './dom-events'
 import { listenToEditContext } from './edit-context'
 import { fromReplacements, type Replacement, toReplacements } from './replacements'
 
-/** A CodeMirror extension with `undo` and `redo`. Syncing stops when the view is destroyed or the extension is removed. */
+/**
+ * A CodeMirror extension with `undo` and `redo`. Syncing stops when the view is destroyed or the extension is removed.
+ */
 export interface CodeMirrorBinding extends Omit<Binding, 'destroy'> {
   readonly extension: Extension
 }

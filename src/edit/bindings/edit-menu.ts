@@ -1,8 +1,8 @@
 /**
  * Enables Undo and Redo in the browser's menus.
  *
- * A browser offers them only while its own history has a step, and a cancelled undo leaves none to redo. So a hidden element gets one
- * step in each direction. The commands then arrive there, as `beforeinput`.
+ * A browser offers them only while its own history has a step, and a cancelled undo leaves none to redo. So a hidden
+ * element gets one step in each direction. The commands then arrive there, as `beforeinput`.
  */
 
 import type { Editable } from '../adapter'

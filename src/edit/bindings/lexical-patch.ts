@@ -1,5 +1,6 @@
 /**
- * Makes nodes in the editor equal to newly built ones. Nodes that match stay, and with them their keys, DOM and components.
+ * Makes nodes in the editor equal to newly built ones. Nodes that match stay, and with them their keys, DOM and
+ * components.
  */
 
 import { $isElementNode, $isTextNode, type ElementNode, type LexicalNode } from 'lexical'

@@ -17,7 +17,10 @@ import { type Line, lineOf, type Span } from '../blocks-lines'
 import { linesOf, type Tree } from '../blocks-tree'
 import { $marksOf, $propertiesOf, $shapeOf, $typeOf, $wrapperMarks } from './lexical-shapes'
 
-/** Where a line is: in the node `parent` after its child `after`, within the top-level node `top`. `key` joins the first two. */
+/**
+ * Where a line is: in the node `parent` after its child `after`, within the top-level node `top`. `key` joins the first
+ * two.
+ */
 interface Place {
   readonly key: string
   readonly parent: string

@@ -127,7 +127,10 @@ export function jsonOf({ type, attrs = {} }: Shape): NodeJson | undefined {
   }
 }
 
-/** Returns the mark that an inline element gives to its content. A `MarkNode` adds one item for each of its ids to those of `outer`. */
+/**
+ * Returns the mark that an inline element gives to its content. A `MarkNode` adds one item for each of its ids to those
+ * of `outer`.
+ */
 export function $wrapperMarks(node: LexicalNode, outer: Values): Values {
   const { type, attrs = {} } = $shapeOf(node)
   const { url = '', rel, ...others } = attrs

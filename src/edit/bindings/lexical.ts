@@ -39,7 +39,8 @@ const ownTag = 'meldkit'
 /**
  * Keeps a Lexical editor in sync with a `text`, `richText` or `richDocument` field.
  *
- * @throws InvariantError `argument` if `editor` is not a Lexical editor, has an unsupported version, is already bound or is updating, or the field has no text.
+ * @throws InvariantError `argument` if `editor` is not a Lexical editor, has an unsupported version, is already bound
+ * or is updating, or the field has no text.
  *
  * @example
  * ```ts

@@ -93,7 +93,8 @@ export function redirectHistory(model: monaco.ITextModel, core: Editable): IDisp
   return {
     dispose() {
       for (const name in methods) Reflect.deleteProperty(model, name)
-      // Monaco's own steps do not fit the text after edits of others. The public way to clear them, `setValue`, resets the editor.
+      // Monaco's own steps do not fit the text after edits of others. The public way to clear them, `setValue`, resets
+      // the editor.
       Reflect.get(model, '_commandManager')?.clear?.()
     },
   }

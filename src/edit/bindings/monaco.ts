@@ -17,7 +17,8 @@ import { rangeOf, redirectHistory, trackModel } from './monaco-model'
 const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
 
 /**
- * Keeps the current model of a Monaco editor in sync with a text field. Disposing the editor or the model ends the binding.
+ * Keeps the current model of a Monaco editor in sync with a text field. Disposing the editor or the model ends the
+ * binding.
  *
  * @throws InvariantError `argument` if the editor has no model, the model is already bound, or the field has no text.
  *

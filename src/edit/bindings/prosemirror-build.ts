@@ -1,8 +1,8 @@
 /**
  * Makes valid ProseMirror nodes from any stored lines.
  *
- * A block that does not fit gets the siblings or parents that the schema demands. Failing that, a container is left out and a line
- * becomes plain text. Lines that a full container cannot take move on to its parent.
+ * A block that does not fit gets the siblings or parents that the schema demands. Failing that, a container is left out
+ * and a line becomes plain text. Lines that a full container cannot take move on to its parent.
  */
 
 import { type ContentMatch, Fragment, type Node, type NodeType } from 'prosemirror-model'

@@ -1,7 +1,8 @@
 /**
  * Holds the stored lines next to the lines of a ProseMirror document, and translates changes of either.
  *
- * An edit within a line looks at that line. Any other edit looks at the blocks between the nearest top-level lines of text.
+ * An edit within a line looks at that line. Any other edit looks at the blocks between the nearest top-level lines of
+ * text.
  */
 
 import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
@@ -20,11 +21,17 @@ import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemi
 export interface Mirror {
   /** Returns the changes for a transaction of the user. */
   readonly read: (tr: Transaction) => Changes
-  /** Notes an empty last block that a plugin added or changed, to store it once the user edits it. Returns false if it is stored. */
+  /**
+   * Notes an empty last block that a plugin added or changed, to store it once the user edits it. Returns false if it
+   * is stored.
+   */
   readonly keepTail: (tr: Transaction) => boolean
   /** Returns a transaction that shows changes of the store. */
   readonly show: (state: EditorState, changes: Changes) => Transaction
-  /** Shows the blocks that the user edited as others see them; everything if `isForeign`, for a document of unknown origin. */
+  /**
+   * Shows the blocks that the user edited as others see them; everything if `isForeign`, for a document of unknown
+   * origin.
+   */
   readonly settle: (state: EditorState, isForeign: boolean) => Transaction | undefined
   readonly toStored: (position: number) => number
   readonly toShown: (position: number) => number

@@ -15,7 +15,10 @@ import {
   type ViewCore,
 } from './prosemirror-session'
 
-/** Returns a plugin, a function that finds the core of a view or of the newest one, and the controls. `check` may reject a view. */
+/**
+ * Returns a plugin, a function that finds the core of a view or of the newest one, and the controls. `check` may reject
+ * a view.
+ */
 export function bindingPlugin(
   handle: TextHandle,
   { ...options }: ProseMirrorEditorOptions,

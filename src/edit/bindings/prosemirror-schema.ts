@@ -37,7 +37,9 @@ const usualNames: Readonly<Record<string, string>> = {
   'orderedList.order': 'start',
 }
 
-/** `names` overrides the stored names. `document` must be inert: attributes are tried out in it. Without one, all pass. */
+/**
+ * `names` overrides the stored names. `document` must be inert: attributes are tried out in it. Without one, all pass.
+ */
 export function translator(
   schema: Schema,
   names: Readonly<Record<string, string>> | undefined,

@@ -19,7 +19,10 @@ import { translator, type UnknownContent } from './prosemirror-schema'
 
 /** The basic options of `proseMirror` and `tiptap`. Both accept the wider {@link ProseMirrorEditorOptions}. */
 export interface ProseMirrorOptions extends BindingOptions {
-  /** The names under which nodes, marks and attributes are stored, such as `{ quote: 'blockquote', 'heading.size': 'level' }`. */
+  /**
+   * The names under which nodes, marks and attributes are stored, such as
+   * `{ quote: 'blockquote', 'heading.size': 'level' }`.
+   */
   readonly names?: Readonly<Record<string, string>> | undefined
   /** Called once for each kind of stored content that the schema cannot display. */
   readonly onUnknown?: ((content: UnknownContent) => void) | undefined
@@ -48,7 +51,9 @@ export interface Session {
   readonly sync: () => void
   /** Shows carets and permission again, for a plugin state that may be new. */
   readonly refresh: () => void
-  /** Returns false for an edit that a plugin appends to a change of the store. Its author has run the plugins already. */
+  /**
+   * Returns false for an edit that a plugin appends to a change of the store. Its author has run the plugins already.
+   */
   readonly allows: (tr: Transaction) => boolean
   readonly destroy: () => void
 }

@@ -22,8 +22,8 @@ export interface ProseMirrorBinding extends Plugin {
 /**
  * Returns a ProseMirror plugin that keeps the editor in sync with a field. It works with any schema.
  *
- * @throws InvariantError `argument` if the handle is not a field. Creating the view throws if the field has no text at the path, or
- * the state also has the `history` plugin.
+ * @throws InvariantError `argument` if the handle is not a field. Creating the view throws if the field has no text at
+ * the path, or the state also has the `history` plugin.
  *
  * @example
  * ```ts

@@ -1,5 +1,6 @@
 /**
- * Blots for the content of other editors that Quill has no format for. Their value is the stored shape, so it survives cut and paste.
+ * Blots for the content of other editors that Quill has no format for. Their value is the stored shape, so it survives
+ * cut and paste.
  */
 
 import type Quill from 'quill'

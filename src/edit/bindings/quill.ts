@@ -101,7 +101,8 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: EditorOptio
   }
 
   function flush(): void {
-    // A listener may change the DOM again, as the table module does to pad rows. Quill would report that in the middle of a patch.
+    // A listener may change the DOM again, as the table module does to pad rows. Quill would report that in the middle
+    // of a patch.
     for (let before: Delta | undefined; before !== quill.editor.delta; quill.update()) before = quill.editor.delta
     report(content.edits())
     const selection = quill.hasFocus() ? selected() : undefined

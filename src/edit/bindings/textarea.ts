@@ -16,7 +16,8 @@ import { listen } from './listen'
 /**
  * Keeps a `textarea` or an `input` in sync with a text field.
  *
- * @throws InvariantError `argument` if the element has no selection, like `<input type="number">`, or the field has no text.
+ * @throws InvariantError `argument` if the element has no selection, like `<input type="number">`, or the field has no
+ * text.
  *
  * @example
  * ```ts
@@ -84,7 +85,10 @@ export function bindTextarea(
     void overlay?.then(mirror => mirror.draw(carets))
   }
 
-  /** Firefox enables Undo and Redo only from the element's own history, which `show` clears. So it gets one step in each direction. */
+  /**
+   * Firefox enables Undo and Redo only from the element's own history, which `show` clears. So it gets one step in each
+   * direction.
+   */
   function enableContextMenu(): void {
     const document = element.ownerDocument
     if (!element.matches(':focus') || !isMenuBehind(element, core)) return
@@ -129,7 +133,10 @@ export function bindTextarea(
   }
 }
 
-/** Where letters repeat, the selection tells which are new: an edit starts at the old selection, and ends at the new caret. */
+/**
+ * Where letters repeat, the selection tells which are new: an edit starts at the old selection, and ends at the new
+ * caret.
+ */
 function replacement(before: string, after: string, start: number, caret: number): Changes {
   const shorter = Math.min(before.length, after.length)
   let tail = before.endsWith(after.slice(caret)) ? after.length - caret : 0

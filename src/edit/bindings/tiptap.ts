@@ -13,8 +13,8 @@ import type { ProseMirrorEditorOptions } from './prosemirror-session'
 /**
  * Returns a Tiptap extension that keeps the editor in sync with a field. It replaces the `undo` and `redo` commands.
  *
- * @throws InvariantError `argument` if the handle is not a field. Mounting the editor throws if the field has no text at the path.
- * Editing throws while the editor is not mounted.
+ * @throws InvariantError `argument` if the handle is not a field. Mounting the editor throws if the field has no text
+ * at the path. Editing throws while the editor is not mounted.
  *
  * @example
  * ```ts
@@ -63,7 +63,8 @@ export function tiptap(
             return 'Tiptap: mount the editor first. See docs/editors/server.md.'
           }),
         ),
-    // Extensions such as UniqueID look for this name. They write once its provider has synced, which this one never reports.
+    // Extensions such as UniqueID look for this name. They write once its provider has synced, which this one never
+    // reports.
     addExtensions: () => [
       Extension.create({ name: 'collaboration', addOptions: () => ({ provider: { on() {}, off() {} } }) }),
     ],

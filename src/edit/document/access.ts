@@ -28,8 +28,8 @@ export interface DocumentOptions {
   /** The path to a document inside the field, such as `['page-1', 'body']`. Default: the field itself. */
   readonly path?: Path | undefined
   /**
-   * The version to read, from `editing(handle).version`. When you write, pass the version that you read: all later changes are
-   * then kept. Default: the current version.
+   * The version to read, from `editing(handle).version`. When you write, pass the version that you read: all later
+   * changes are then kept. Default: the current version.
    */
   readonly version?: FieldVersion | undefined
 }
@@ -96,7 +96,8 @@ export function documentIn(
     if ([...inline, ...structure].every(step => 'retain' in step && !step.marks)) return
     const isCurrent = read() === base
     write(repairsOf(read()))
-    // The lines include the repairs of their version. If those are stored by now, the last step removes the second line feed.
+    // The lines include the repairs of their version. If those are stored by now, the last step removes the second line
+    // feed.
     const unrepaired = isCurrent ? [] : model.changes(base, read())
     const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
     write(transformed(again, unrepaired, true))

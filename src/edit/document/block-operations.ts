@@ -25,7 +25,10 @@ export interface DocumentBlock {
   readonly children: readonly DocumentBlock[]
 }
 
-/** A block to insert. A string is its text, and gets the type that fits: a paragraph, an item or a cell. An array is a table row. */
+/**
+ * A block to insert. A string is its text, and gets the type that fits: a paragraph, an item or a cell. An array is a
+ * table row.
+ */
 export type NewBlock =
   | string
   | readonly NewBlock[]
@@ -51,7 +54,9 @@ export interface BlocksEdit {
   readonly append: (content: NewBlock, container?: DocumentBlock) => DocumentBlock
   /** Splits a block, such as a paragraph or a list item, at an offset in its text. Returns the second part. */
   readonly split: (block: DocumentBlock, offset: number) => DocumentBlock
-  /** Changes the type, attributes or text of a block. Other attributes stay, unless the type changes; null removes one. */
+  /**
+   * Changes the type, attributes or text of a block. Other attributes stay, unless the type changes; null removes one.
+   */
   readonly update: (block: DocumentBlock, change: Partial<Pick<DocumentBlock, 'type' | 'attrs' | 'text'>>) => void
   /** Puts a block into a new container, such as `blockquote` or `bulletList`. Returns the container. */
   readonly wrap: (block: DocumentBlock, type: string) => DocumentBlock

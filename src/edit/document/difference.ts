@@ -19,7 +19,10 @@ export interface Difference {
   readonly structure: Changes
 }
 
-/** Returns the difference between two documents. Each old line has its stored line as `key`, and so does a new line that matches it. */
+/**
+ * Returns the difference between two documents. Each old line has its stored line as `key`, and so does a new line that
+ * matches it.
+ */
 export function difference(
   before: readonly Tree[],
   after: readonly Tree[],
@@ -76,8 +79,8 @@ function isStart(lines: readonly Line[], i: number): boolean {
 }
 
 /**
- * Adds the hidden outer containers of a line to its whole top-level block, in both versions. Otherwise a new last item of a list in a
- * callout would land after the callout.
+ * Adds the hidden outer containers of a line to its whole top-level block, in both versions. Otherwise a new last item
+ * of a list in a callout would land after the callout.
  */
 function revealParents(older: FormatLine[], i: number, newer: FormatLine[], j: number): void {
   const parents = older[i]?.key?.block.parents ?? []

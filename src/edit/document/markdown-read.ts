@@ -24,7 +24,10 @@ export function markdownParser(): MarkdownIt {
   return parser
 }
 
-/** Turns inline HTML into text, unless it is a known element that ends in its block. Otherwise `List<T>` vanishes, and `List<U>` underlines the rest. */
+/**
+ * Turns inline HTML into text, unless it is a known element that ends in its block. Otherwise `List<T>` vanishes, and
+ * `List<U>` underlines the rest.
+ */
 function readTags({ tokens }: StateCore): void {
   const known = /^<(\/?)(a|b|code|del|em|i|ins|kbd|mark|s|small|span|strike|strong|sub|sup|u)[\s/>]/
   for (const { children } of tokens) {

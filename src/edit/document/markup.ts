@@ -1,5 +1,6 @@
 /**
- * The part of a document that HTML and Markdown express. Everything in it is validated, since any client can store any value.
+ * The part of a document that HTML and Markdown express. Everything in it is validated, since any client can store any
+ * value.
  */
 
 import { compact, isScriptUrl, objectUnit, readShape, type Shape, type Values } from '../blocks'
@@ -83,7 +84,10 @@ function alignedByColumn(rows: Tree[]): Tree[] {
   return rows.map(row => (row.children ? { ...row, children: row.children.map(aligned) } : row))
 }
 
-/** Returns the blocks of stored lines. Unknown containers are left out, and unknown blocks become paragraphs or are hidden. */
+/**
+ * Returns the blocks of stored lines. Unknown containers are left out, and unknown blocks become paragraphs or are
+ * hidden.
+ */
 export function markupTrees(stored: readonly Line[], isMarkdown: boolean): Tree[] {
   const isParagraph = (tree: Tree): boolean => tree.type === 'paragraph'
   const hide = (tree: Tree): Tree => ({ ...tree, lines: (tree.lines ?? []).map(line => ({ ...line, isHidden: true })) })

@@ -1,7 +1,8 @@
 /**
  * Finds the old line that each line of a new document stands for.
  *
- * Blocks are matched level by level, so an edit stays in its item or cell. Lines that changed their container are matched afterwards.
+ * Blocks are matched level by level, so an edit stays in its item or cell. Lines that changed their container are
+ * matched afterwards.
  */
 
 import type { Line, Span } from '../blocks-lines'
@@ -68,7 +69,10 @@ function isSimilar(a: Summary, b: Summary): boolean {
   return a.isLeaf === b.isLeaf && count > 0 && 4 * count >= a.words.size + b.words.size
 }
 
-/** Pairs edited blocks. It skips the parts of a split or joined line, since only a comparison of all parts keeps their text. */
+/**
+ * Pairs edited blocks. It skips the parts of a split or joined line, since only a comparison of all parts keeps their
+ * text.
+ */
 function similarPairs(older: Summary[], newer: Summary[]): Pair[] {
   const pairs = commonItems(older, newer, isSimilar)
   const hasNeighbour = (whole: Summary, list: Summary[], at: number, side: 0 | 1, k: number): boolean =>

@@ -76,7 +76,8 @@ export function getProseMirror(
 /**
  * Sets a document from ProseMirror or Tiptap JSON by writing only the difference.
  *
- * @throws InvariantError `argument` if the JSON does not fit the schema or has a script URL, or `permission` if the field is read-only.
+ * @throws InvariantError `argument` if the JSON does not fit the schema or has a script URL, or `permission` if the
+ * field is read-only.
  *
  * @example
  * ```ts

@@ -33,7 +33,10 @@ export function changed(lines: readonly Line[], changes: Changes): Line[] {
   return lines.slice(0, from).concat(replacement, lines.slice(to))
 }
 
-/** Returns the changes to write, in order, after the changes `since`. These and `inline` apply to `lines`, and `structure` follows `inline`. */
+/**
+ * Returns the changes to write, in order, after the changes `since`. These and `inline` apply to `lines`, and
+ * `structure` follows `inline`.
+ */
 export function rebased(lines: readonly Line[], inline: Changes, structure: Changes, since: Changes): Changes[] {
   const [edited, later] = [changed(lines, inline), transformed(since, inline, true)]
   const [typing, before] = [byLine(inline, lines), byLine(since, lines)]
@@ -105,7 +108,10 @@ function byLine(changes: Changes, lines: readonly Line[]): LineEdit[] {
   })
 }
 
-/** Gives a new line the type that the other side gave to its list. `previous` and `next` are their edits of the lines around it. */
+/**
+ * Gives a new line the type that the other side gave to its list. `previous` and `next` are their edits of the lines
+ * around it.
+ */
 function inSameList(block: Block, previous: LineEdit | undefined, next: LineEdit): Block {
   const parents = [...(block.parents ?? [])]
   const neighbours = [
@@ -123,7 +129,10 @@ function inSameList(block: Block, previous: LineEdit | undefined, next: LineEdit
   return block.parents ? { ...block, parents } : block
 }
 
-/** Transforms changes over later ones. At the same position, new lines go after the lines that users added, but before their typing. */
+/**
+ * Transforms changes over later ones. At the same position, new lines go after the lines that users added, but before
+ * their typing.
+ */
 function afterLines(changes: Changes, later: Changes): Changes {
   const [first, typing]: [Changes[number][], Changes[number][]] = [[], []]
   let isInLine = false

@@ -1,5 +1,6 @@
 /**
- * Reads what the editor bindings of Yjs store as blocks: a `Y.XmlFragment` of ProseMirror or Tiptap, and a `Y.Text` of Quill.
+ * Reads what the editor bindings of Yjs store as blocks: a `Y.XmlFragment` of ProseMirror or Tiptap, and a `Y.Text` of
+ * Quill.
  */
 
 import { AbstractType, XmlElement, type XmlFragment, XmlText, type Text as YText } from 'yjs'

@@ -39,9 +39,14 @@ import { fragmentTrees, textTrees } from './yjs-content'
 
 /** The options of `importYjs`. */
 export interface YjsImportOptions {
-  /** The field for each top-level Yjs type, such as `{ default: 'page' }`, or false to leave it out. Default: the field of the same name. */
+  /**
+   * The field for each top-level Yjs type, such as `{ default: 'page' }`, or false to leave it out. Default: the field
+   * of the same name.
+   */
   readonly fields?: Readonly<Record<string, string | false>> | undefined
-  /** The names under which ProseMirror nodes, marks and attributes are stored. Pass the same as to the editor binding. */
+  /**
+   * The names under which ProseMirror nodes, marks and attributes are stored. Pass the same as to the editor binding.
+   */
   readonly names?: Readonly<Record<string, string>> | undefined
 }
 
@@ -150,7 +155,10 @@ function copyOf(source: Doc | Uint8Array): Doc {
   return doc
 }
 
-/** Returns a top-level type, or undefined if it is empty. Updates do not name its class, so that follows from its content. */
+/**
+ * Returns a top-level type, or undefined if it is empty. Updates do not name its class, so that follows from its
+ * content.
+ */
 function rootOf(doc: Doc, name: string): object | undefined {
   const { _start: start, _map: entries } = doc.get(name)
   let item = start
@@ -170,7 +178,10 @@ function recipeFor(field: StoreField, root: object, names: YjsImportOptions['nam
   const { context, place } = field
   const documents: [Path, Tree[]][] = []
 
-  /** Returns the value for `reconcile`. Documents are empty in it, and written afterwards. `type` is undefined inside a JSON value. */
+  /**
+   * Returns the value for `reconcile`. Documents are empty in it, and written afterwards. `type` is undefined inside a
+   * JSON value.
+   */
   function plain(value: unknown, type: AnyCrdt | undefined, path: Path): unknown {
     const name = pathText([place.label, ...path])
     const refuse = (kind: string, remedy: string): never => {

@@ -18,7 +18,8 @@ export interface Pending<V> {
 /**
  * Runs a read on mount and whenever `deps` change. Returns `pending`, then the outcome: `ok`, `failed` or `unknown`.
  *
- * Use it only for reads, because StrictMode runs it twice. If `ask` throws or rejects, the error boundary receives the error.
+ * Use it only for reads, because StrictMode runs it twice. If `ask` throws or rejects, the error boundary receives the
+ * error.
  *
  * @param ask Starts the read. Its `signal` aborts when the component unmounts or `deps` change.
  * @param deps The values that `ask` depends on, as in `useEffect`.

@@ -12,7 +12,8 @@ import type { CaretRenderer } from '../../edit/carets'
 /**
  * Returns a ref that binds a `textarea` or an `input` to a text field.
  *
- * Typing does not re-render the component. Do not pass `value` to the element. `user` and `readOnly` may change at any render.
+ * Typing does not re-render the component. Do not pass `value` to the element. `user` and `readOnly` may change at any
+ * render.
  *
  * @example
  * ```ts

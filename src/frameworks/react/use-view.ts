@@ -11,7 +11,8 @@ import { serverSideIn, useServerSide, useServerSides } from './hydration'
 /**
  * Returns the current value of a field, and re-renders once per batch of changes to it.
  *
- * A strong or quorum field returns a `LiveValue`. A bounded field returns a `fresh` or `tooStale` read. For session fields, use `useOutcome`.
+ * A strong or quorum field returns a `LiveValue`. A bounded field returns a `fresh` or `tooStale` read. For session
+ * fields, use `useOutcome`.
  *
  * @example
  * ```ts
@@ -51,8 +52,8 @@ export function useDatum<V>(handle: Live<V>): V {
 /**
  * Returns a value selected from a field or a whole store, and re-renders only when the result changes.
  *
- * Arrays and plain objects are compared shallowly, so the selector can be written inline. It runs after each change and on each render, so
- * keep it cheap: for totals over many entries, use lazy views.
+ * Arrays and plain objects are compared shallowly, so the selector can be written inline. It runs after each change and
+ * on each render, so keep it cheap: for totals over many entries, use lazy views.
  *
  * @example
  * ```ts

@@ -1,5 +1,6 @@
 /**
- * Runs the waiting calls and the due follow-ups as one batch. One storage write holds its edits, results and follow-ups.
+ * Runs the waiting calls and the due follow-ups as one batch. One storage write holds its edits, results and
+ * follow-ups.
  *
  * One batch is in flight at a time. The calls that arrive during its write form the next one.
  */
@@ -44,7 +45,9 @@ interface Batch {
 export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>): string | undefined {
   if (context.outbox.role !== 'authority' || (votersOf(context.members).length > 0 && !isAlone(context)))
     return 'The server is not the only member, so it cannot run actions.'
-  return abstains(context as ActionsContext, 1) ? `The server has stopped running actions. ${context.voting.lost.get(context.self)}` : undefined // biome-ignore format: one line
+  return abstains(context as ActionsContext, 1)
+    ? `The server has stopped running actions. ${context.voting.lost.get(context.self)}`
+    : undefined
 }
 
 /** The caller holds all registers, unless the store is paused. */
@@ -70,7 +73,8 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   state.results = saveResults(context, results)
   state.followUps = followUps
   const { replicas, deltas, registers } = batch.draft
-  if (context.token > token) for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of]) // biome-ignore format: one line
+  if (context.token > token)
+    for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of])
   releaseRegisters(context, settings.keys, changedRegisters(registers))
   const before = { results: context.actions.results, followUps: context.actions.followUps }
   const staged: Staged = { token: context.token, deltas, replies, ended, before }

@@ -1,6 +1,6 @@
 /**
- * The part that makes calls: it saves the queued ones, sends all of them behind earlier changes, and repeats them until they have a
- * result. The server recognizes a repeated call by its id.
+ * The part that makes calls: it saves the queued ones, sends all of them behind earlier changes, and repeats them until
+ * they have a result. The server recognizes a repeated call by its id.
  *
  * A tab without the storage hands its queued calls to the other tabs, so that they survive its reload.
  */
@@ -194,7 +194,7 @@ function timerOut(context: CallsContext, options: NodeOptions, name: CallsTimer[
   const { calls } = context
   if (name === 'ack') sendToServer(context, undefined)
   else if (name === 'early')
-    for (const { answers } of takeEarly(context, calls.early.length)) takeAnswers(context, options, answers) // biome-ignore format: one line
+    for (const { answers } of takeEarly(context, calls.early.length)) takeAnswers(context, options, answers)
   else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
   else {
     calls.resends = (calls.resends ?? 0) + 1
@@ -235,7 +235,8 @@ function advance(context: CallsContext, options: NodeOptions): void {
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
   if (waits !== 0 && calls.early.length > 0) {
-    for (const { answers } of takeEarly(context, waits < 0 ? calls.early.length : waits)) takeAnswers(context, options, answers) // biome-ignore format: one line
+    for (const { answers } of takeEarly(context, waits < 0 ? calls.early.length : waits))
+      takeAnswers(context, options, answers)
     if (waits < 0) cancelTimer(context, ['calls', 'early'])
   }
   if (!options.isVolatile) storeCalls(context)

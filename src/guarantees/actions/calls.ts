@@ -173,5 +173,6 @@ export function loadCalls(context: CallsContext, start: NodeStart): void {
   const all = found.flatMap(([, stored]) => stored ?? []).sort((a, b) => a.position - b.position)
   const first = all[0]?.position ?? 0
   Object.assign(context.calls, { oldest: first, unfinished: first, unstored: first, unsent: first, end: first })
-  for (const stored of all) addEntry(context, { ...stored, isSent: true }, Math.max(stored.position, context.calls.end), 0) // biome-ignore format: one line
+  for (const stored of all)
+    addEntry(context, { ...stored, isSent: true }, Math.max(stored.position, context.calls.end), 0)
 }

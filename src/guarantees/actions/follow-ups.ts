@@ -1,4 +1,6 @@
-/** The follow-ups that actions have scheduled with `later`. Each is a record until it has run, here or in another room. */
+/**
+ * The follow-ups that actions have scheduled with `later`. Each is a record until it has run, here or in another room.
+ */
 
 import type { Json } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'

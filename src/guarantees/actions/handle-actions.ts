@@ -17,10 +17,14 @@ type Usable<S> = {
 }
 
 /** The mutators of all fields by name, except weak and quorum ones. */
-export type ActionEdit<S> = { readonly [Name in keyof Usable<S>]: Usable<S>[Name] extends infer T extends AnyCrdt ? Edit<T> : never } // biome-ignore format: one line
+export type ActionEdit<S> = {
+  readonly [Name in keyof Usable<S>]: Usable<S>[Name] extends infer T extends AnyCrdt ? Edit<T> : never
+}
 
 /** The values of the same fields. */
-export type ActionValue<S> = { readonly [Name in keyof Usable<S>]: Usable<S>[Name] extends infer T extends AnyCrdt ? Value<T> : never } // biome-ignore format: one line
+export type ActionValue<S> = {
+  readonly [Name in keyof Usable<S>]: Usable<S>[Name] extends infer T extends AnyCrdt ? Value<T> : never
+}
 
 /**
  * The argument of `later`: an action to run after this one is saved.
@@ -57,8 +61,8 @@ export interface ActionContext<S, User = unknown> {
 type Types<Schema extends StandardSchema> = NonNullable<Schema['~standard']['types']>
 
 /**
- * Declares an action: a synchronous function that runs on the server. `schema` validates its arguments, and `run` must not have
- * side effects.
+ * Declares an action: a synchronous function that runs on the server. `schema` validates its arguments, and `run` must
+ * not have side effects.
  *
  * @throws InvariantError `argument` if `schema` is no Standard Schema, or `run` is no function.
  *

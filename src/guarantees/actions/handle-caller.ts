@@ -1,4 +1,7 @@
-/** Makes the calls of a store and waits for their results. A store loads this for its first call, or the first that it receives. */
+/**
+ * Makes the calls of a store and waits for their results. A store loads this for its first call, or the first that it
+ * receives.
+ */
 
 import type { Json } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
@@ -53,7 +56,8 @@ function newCaller(context: StoreContext): Caller {
   let isLooking = false
 
   const callsNow = (): Calls | undefined => context.state<Partial<WithCalls>>().calls
-  const request = (asked: CallsRequest): void => void context.currentNode().shell.request({ ...asked, to: 'calls' } as CallsRequest) // biome-ignore format: one line
+  const request = (asked: CallsRequest): void =>
+    void context.currentNode().shell.request({ ...asked, to: 'calls' } as CallsRequest)
 
   function entryNow(operation: OperationId): Entry | undefined {
     const calls = callsNow()

@@ -42,7 +42,13 @@ function ownerOf(user: Json | undefined): string {
 
 const rightsIn = /* @__PURE__ */ memoByIdentity((grant: Grant): CallerRights => {
   const { user, read, actions = grant === everything || [], forward } = grant
-  return { user, owner: ownerOf(user), actions, read: read === true ? undefined : read, isTrusted: forward && actions === true } // biome-ignore format: one line
+  return {
+    user,
+    owner: ownerOf(user),
+    actions,
+    read: read === true ? undefined : read,
+    isTrusted: forward && actions === true,
+  }
 })
 
 const own: Grant = { ...everything, forward: true, actions: true }

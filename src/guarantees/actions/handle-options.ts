@@ -5,7 +5,9 @@ import type { AskOptions } from '../../store/receipt'
 
 /** Options of a call. */
 export interface CallOptions extends AskOptions {
-  /** With `'queue'`, the call waits for a connection, also beyond its deadline and across reloads. Default: `'fail'`. */
+  /**
+   * With `'queue'`, the call waits for a connection, also beyond its deadline and across reloads. Default: `'fail'`.
+   */
   readonly otherwise?: 'fail' | 'queue'
   /** The `user` that the action receives. Only the server's own code can set it. */
   readonly user?: unknown

@@ -105,7 +105,13 @@ function newCalls(context: StoreContext): object {
   const callOf =
     (action: string) =>
     async (given: unknown, options: CallOptions = {}) => {
-      const copy = (value: unknown) => (value === undefined ? value : named(() => action, () => checkValue(value as null))) // biome-ignore format: one line
+      const copy = (value: unknown) =>
+        value === undefined
+          ? value
+          : named(
+              () => action,
+              () => checkValue(value as null),
+            )
       const [args, user] = [copy(given), copy(options.user)]
       return use(caller => caller.call(action, args, { ...options, user }), options.operation)
     }

@@ -1,7 +1,8 @@
 /**
  * The ids of calls. A call is `<caller>/<number>`, and a caller is `<random>.<start>`, with its start time in base 36.
  *
- * The start time tells a server when it may forget a caller. Each follow-up is a caller of its own, and starts with `~`.
+ * The start time tells a server when it may forget a caller. Each follow-up is a caller of its own, and starts with
+ * `~`.
  */
 
 import { type OperationId, operationId } from '../../core/base/operation-id'

@@ -14,7 +14,10 @@ import { acknowledge, loadResults, noResults, resultRecords, saveResults } from 
 import type { ActionsContext, ActionsHost, ActionsSettings, ActionsState, WithActions } from './state'
 import { addCall, dropCalls } from './waiting'
 
-/** The store sends this to its node after `notify`. It waits behind the calls that have arrived, which thus share a batch. */
+/**
+ * The store sends this to its node after `notify`. It waits behind the calls that have arrived, which thus share a
+ * batch.
+ */
 export interface RunMessage {
   readonly to: 'actions'
   readonly isRun: true
@@ -50,7 +53,8 @@ export function actionsPart(
       if (request.kind === 'save') context.actions = { ...actions, results: saveResults(context, actions.results) }
       else if (champGet(actions.followUps.outgoing, request.operation as string) !== undefined) {
         const isEnding = actions.staged?.ended.some(({ operation }) => operation === request.operation)
-        if (!isEnding) context.actions = { ...actions, answered: champSet(actions.answered, request.operation, request.result) } // biome-ignore format: one line
+        if (!isEnding)
+          context.actions = { ...actions, answered: champSet(actions.answered, request.operation, request.result) }
       }
     },
     message(context: ActionsContext, from, message) {

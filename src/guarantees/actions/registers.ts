@@ -1,4 +1,6 @@
-/** The strong fields during a batch. Each is decoded once, and all its changes become one patch or one encoded replica. */
+/**
+ * The strong fields during a batch. Each is decoded once, and all its changes become one patch or one encoded replica.
+ */
 
 import type { NodeState } from '../../node/node-state'
 import { bytesOf, messageBytesDefault } from '../../node/sync/item-size'

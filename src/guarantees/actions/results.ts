@@ -1,6 +1,6 @@
 /**
- * What a server remembers about its callers, so that no call runs twice: the results that a caller has not acknowledged, and the
- * number up to which it has.
+ * What a server remembers about its callers, so that no call runs twice: the results that a caller has not
+ * acknowledged, and the number up to which it has.
  *
  * Each result is a record, so a call costs nothing per caller or earlier call.
  */

@@ -82,7 +82,8 @@ export function runAction(
       const given = { user, now, room: settings.room(), edit, value: valuesOf(context, settings, draft), later }
       value = checkedResult(action, settings.definitions.get(action)?.run(given as never, input as never))
     })
-    const growth = checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + bytesIn(each.args), 0) // biome-ignore format: one line
+    const growth =
+      checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + bytesIn(each.args), 0)
     const problem = isLimited ? settings.checkGrowth(growth) : undefined
     if (problem !== undefined) throw new Error(problem)
     return { result: { kind: 'ok', value }, planned, hasEdits: keepEdits(settings, draft, edits) }
@@ -150,7 +151,11 @@ function plannedOf(settings: ActionsSettings, given: unknown, nowMs: number, use
     return { action, args }
   }
   const first = invocationOf('later', given, ['action', 'args', 'at', 'room', 'orElse'])
-  const { at = nowMs, room, orElse } = given as { readonly at?: unknown; readonly room?: string; readonly orElse?: unknown } // biome-ignore format: one line
+  const {
+    at = nowMs,
+    room,
+    orElse,
+  } = given as { readonly at?: unknown; readonly room?: string; readonly orElse?: unknown }
   invariant(typeof at === 'number' && at >= Math.min(year2001, nowMs - 1e9) && at < atMsMax, 'argument', () => {
     return `later: at must be milliseconds since 1970, such as now + 60_000, got ${show(at)}.`
   })
@@ -209,7 +214,10 @@ function withEdits(
     field.of === undefined ? mutators.get(field) : Reflect.get(mutators.get(field.of) as object, field.label),
   )
   const options = { now: stampTime(context.clock, context.moment, context.moment.wallMs) }
-  const scopes = [...classes.filter(of => settings.fields.some(field => field.of === of)), ...settings.fields.filter(isStrong)] // biome-ignore format: one line
+  const scopes = [
+    ...classes.filter(of => settings.fields.some(field => field.of === of)),
+    ...settings.fields.filter(isStrong),
+  ]
   function enter(depth: number): void {
     const scope = scopes[depth]
     if (scope === undefined) {
@@ -248,7 +256,9 @@ function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, dr
   return growth
 }
 
-/** Returns true if eventual or causal data has changed. Throws, and keeps nothing, if a strong field would be too large. */
+/**
+ * Returns true if eventual or causal data has changed. Throws, and keeps nothing, if a strong field would be too large.
+ */
 function keepEdits({ replicated }: ActionsSettings, draft: Draft, edits: Edits): boolean {
   keepStrong(draft.registers, edits.strong)
   for (const of of classes) {

@@ -1,7 +1,8 @@
 /**
  * Saves the eventual and causal edits of actions before the node has them.
  *
- * Other changes are broadcast first, since peers return them after a crash. That would double an action, which runs again.
+ * Other changes are broadcast first, since peers return them after a crash. That would double an action, which runs
+ * again.
  */
 
 import { persist } from '../../node/effects'

@@ -31,7 +31,10 @@ function remove(draft: Draft, position: number): void {
   draft.waitingBytes -= bytesOf(waiting)
 }
 
-/** Passes up to `count` calls to `end`, oldest first. During a pause, those for which it returns false keep their position. */
+/**
+ * Passes up to `count` calls to `end`, oldest first. During a pause, those for which it returns false keep their
+ * position.
+ */
 export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (waiting: Waiting) => boolean): void {
   let position = isPaused ? draft.unseen : draft.first
   for (let left = count; left > 0 && position < draft.end; position++) {

@@ -15,24 +15,30 @@ import type { WithAges } from './state'
 export type Now = Pick<Moment, 'wallMs' | 'monotonicMs'>
 
 /**
- * How many milliseconds have passed since a moment, at most. The monotonic clock stands still while some machines sleep, the wall clock
- * may be set back: the one that counted more is believed.
+ * How many milliseconds have passed since a moment, at most. The monotonic clock stands still while some machines
+ * sleep, the wall clock may be set back: the one that counted more is believed.
  */
 export function passedMs(since: Now, now: Now): number {
   return Math.max(0, now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs)
 }
 
-/** A wall clock that falls behind by more, from one look to the next, was set back: clocks that differ in their rates do not. */
+/**
+ * A wall clock that falls behind by more, from one look to the next, was set back: clocks that differ in their rates do
+ * not.
+ */
 const setBackMsMin = 1000
 
-/** Whether the wall clock was set back since it was ahead by `aheadMs`. The machine may have slept meanwhile, and no clock tells how long. */
+/**
+ * Whether the wall clock was set back since it was ahead by `aheadMs`. The machine may have slept meanwhile, and no
+ * clock tells how long.
+ */
 export function isSetBack(aheadMs: number, { wallMs, monotonicMs }: Now): boolean {
   return wallMs - monotonicMs < aheadMs - setBackMsMin
 }
 
 /**
- * How many milliseconds ago any member had something of a class that is not here, at most; undefined when that cannot be said. O(m) for
- * m members.
+ * How many milliseconds ago any member had something of a class that is not here, at most; undefined when that cannot
+ * be said. O(m) for m members.
  *
  * A member alone is never behind; who knows no members never knows.
  */

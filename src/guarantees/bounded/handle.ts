@@ -1,8 +1,8 @@
 /**
  * The handle of a bounded field.
  *
- * A read returns the same object until its kind or value changes, so listeners are not called in between. The age is measured on
- * each access. `age.ts` proves it.
+ * A read returns the same object until its kind or value changes, so listeners are not called in between. The age is
+ * measured on each access. `age.ts` proves it.
  */
 
 import type { Outcome } from '../../core/base/outcome'
@@ -30,9 +30,15 @@ export type BoundedRead<V, Otherwise extends 'fail' | 'serve'> =
 
 /** The maximum staleness of a bounded read. */
 export interface Age {
-  /** The maximum age in milliseconds, measured on each access. Undefined until the members have answered since the store opened. */
+  /**
+   * The maximum age in milliseconds, measured on each access. Undefined until the members have answered since the store
+   * opened.
+   */
   readonly stalenessMs: number | undefined
-  /** The number of writes that members are known to have and this replica lacks. It covers all fields of the same `over` guarantee. */
+  /**
+   * The number of writes that members are known to have and this replica lacks. It covers all fields of the same `over`
+   * guarantee.
+   */
   readonly missing: number
 }
 
@@ -243,7 +249,9 @@ function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: numbe
 
 /** A timer for as long as it is kept. */
 export interface TimeKeeper {
-  /** Something may be another in so many milliseconds. A timer that runs out earlier will do: who is woken looks again. */
+  /**
+   * Something may be another in so many milliseconds. A timer that runs out earlier will do: who is woken looks again.
+   */
   readonly wakeIn: (ms: number) => void
   /** Keeps time until the function given back is called. */
   readonly keep: () => () => void

@@ -1,8 +1,8 @@
 /**
  * The steps by which a node learns how old it is: whom it asks when, and what it answers.
  *
- * Nothing of it is durable, and an answer counts in the life of the asker in which it was asked for: an earlier one may have had what a
- * crash took. Left out: what answers prove (`state.ts`).
+ * Nothing of it is durable, and an answer counts in the life of the asker in which it was asked for: an earlier one may
+ * have had what a crash took. Left out: what answers prove (`state.ts`).
  */
 
 import { subtractContexts } from '../../clocks/causal-context'
@@ -60,7 +60,10 @@ function ask(context: AgeContext, of: DataClass, peer?: string): void {
   for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
 }
 
-/** Before a step: what was proven before the wall clock was set back is of an age that nobody knows. So all are asked again. */
+/**
+ * Before a step: what was proven before the wall clock was set back is of an age that nobody knows. So all are asked
+ * again.
+ */
 function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
   if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
   const { eventual, causal } = context.ages
@@ -68,7 +71,9 @@ function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void
   askAges(context, bounds)
 }
 
-/** A third of the bound leaves time for an answer, and for one that is lost. Nodes that start together soon ask apart. */
+/**
+ * A third of the bound leaves time for an answer, and for one that is lost. Nodes that start together soon ask apart.
+ */
 function askLater(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
   if (boundMs === undefined) return
   const ageMs = ageIn(context, of, context.moment)

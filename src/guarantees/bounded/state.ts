@@ -1,9 +1,10 @@
 /**
- * What members have said to questions about the age of a class of data, and from when on that proves that nothing is missing.
+ * What members have said to questions about the age of a class of data, and from when on that proves that nothing is
+ * missing.
  *
- * A question is a moment by the clocks of who asks. A member that gets it answers, later, with what it has. Once all of that is here,
- * nothing is missing that the member had when it was asked. So no clock is compared with another's. Left out: who is asked when
- * (`part.ts`), and what it means for a node (`age.ts`).
+ * A question is a moment by the clocks of who asks. A member that gets it answers, later, with what it has. Once all of
+ * that is here, nothing is missing that the member had when it was asked. So no clock is compared with another's. Left
+ * out: who is asked when (`part.ts`), and what it means for a node (`age.ts`).
  */
 
 import { type CausalContext, contextLeq, subtractContexts } from '../../clocks/causal-context'
@@ -42,7 +43,10 @@ interface OpenAnswer {
   readonly lacking: CausalContext
 }
 
-/** How many questions are remembered. Three or four are asked in the time of a bound, so who answers later proves nothing of use. */
+/**
+ * How many questions are remembered. Three or four are asked in the time of a bound, so who answers later proves
+ * nothing of use.
+ */
 const askedMax = 64
 /** How many answers of a member wait for what they told of. Beyond, the newest takes the place of the last. */
 const openMax = 8
@@ -70,7 +74,10 @@ export function withQuestion(
   return [number, { count: number, asked: [...asked.slice(1 - askedMax), { number, wallMs, monotonicMs }], members }]
 }
 
-/** A member has answered a question: it has `has`, and what it was told that is here. The same state when that proves nothing new. */
+/**
+ * A member has answered a question: it has `has`, and what it was told that is here. The same state when that proves
+ * nothing new.
+ */
 export function withAnswer(
   age: AgeState,
   name: string,
@@ -100,18 +107,38 @@ function withMember({ count, asked, members }: AgeState, name: string, member: M
   return { count, asked, members: new Map(members).set(name, member) }
 }
 
-/** The newest answer of which nothing is missing makes all before it useless, also those that wait for what a crash took. */
+/**
+ * The newest answer of which nothing is missing makes all before it useless, also those that wait for what a crash
+ * took.
+ */
 function settled(member: MemberAge, seen: CausalContext): MemberAge {
   const newest = member.open.findLast(({ lacking }) => contextLeq(lacking, seen))
   if (newest === undefined) return member
   return { proven: newest.at, open: member.open.filter(({ at }) => at.number > newest.at.number) }
 }
 
-/** What a node asks members to learn how old it is, and what they answer: the question's number counts in one life of the asker. */
+/**
+ * What a node asks members to learn how old it is, and what they answer: the question's number counts in one life of
+ * the asker.
+ */
 export type AgeMessage =
-  | { readonly to: 'age'; readonly kind: 'ask'; readonly of: DataClass; readonly asker: SyncSession; readonly number: number }
+  | {
+      readonly to: 'age'
+      readonly kind: 'ask'
+      readonly of: DataClass
+      readonly asker: SyncSession
+      readonly number: number
+    }
   /** `has`: what is here, less what the asker is known to have. */
-  | { readonly to: 'age'; readonly kind: 'answer'; readonly of: DataClass; readonly asker: SyncSession; readonly number: number; readonly epoch: number; readonly has: CausalContext } // biome-ignore format: one line
+  | {
+      readonly to: 'age'
+      readonly kind: 'answer'
+      readonly of: DataClass
+      readonly asker: SyncSession
+      readonly number: number
+      readonly epoch: number
+      readonly has: CausalContext
+    }
 
 /** The smallest bound on the age of each class; of a class without one nobody is asked. */
 export type Bounds = { readonly [Of in DataClass]?: number }

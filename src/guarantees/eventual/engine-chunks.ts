@@ -1,8 +1,9 @@
 /**
  * Messages of a stream that are larger than the engine takes: cut by who sends them, put together by all who follow.
  *
- * Parts of several senders may be mixed. What was begun when a snapshot was made is in the snapshot, since who joins from it has not
- * read the first parts. A sender that takes too long over a message begins it anew; all who follow forget it after the same message.
+ * Parts of several senders may be mixed. What was begun when a snapshot was made is in the snapshot, since who joins
+ * from it has not read the first parts. A sender that takes too long over a message begins it anew; all who follow
+ * forget it after the same message.
  */
 import { DecodeError } from '../../codec/decode-error'
 import { sizeMaxDefault } from '../../codec/format'

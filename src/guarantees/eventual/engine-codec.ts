@@ -35,8 +35,8 @@ export function streamCodec(
   translator: () => Translator,
 ): StreamCodec {
   /**
-   * Set once a record of another version was read. Its writer may be release 4cafbd4, which skips positional records that it does not
-   * know, and would leave them out of its snapshots. At the named form it stops reading instead.
+   * Set once a record of another version was read. Its writer may be release 4cafbd4, which skips positional records
+   * that it does not know, and would leave them out of its snapshots. At the named form it stops reading instead.
    */
   let isNamed = false
   let failedAt: AnyCrdt | undefined

@@ -1,6 +1,6 @@
 /**
- * Gives servers that hold the same dots in a stream their turns. All of them read the same holds at about the same time, and so
- * compute the same times.
+ * Gives servers that hold the same dots in a stream their turns. All of them read the same holds at about the same
+ * time, and so compute the same times.
  */
 
 import { type CausalContext, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
@@ -23,7 +23,10 @@ interface Turn {
 export interface Turns {
   /** The holds that were read as they came, and are not due yet. */
   readonly open: readonly Turn[]
-  /** The holds that were read while catching up, as one. Their age is unknown, so others would compute other times from them. */
+  /**
+   * The holds that were read while catching up, as one. Their age is unknown, so others would compute other times from
+   * them.
+   */
   readonly old?: Omit<Turn, 'sender'> | undefined
 }
 
@@ -32,7 +35,10 @@ const readMs = 2000
 
 const overlap = (a: ClassDots, b: ClassDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
 
-/** Adds a hold, and returns when its sender may decide: after its earlier holds, and after those of others for the same dots. */
+/**
+ * Adds a hold, and returns when its sender may decide: after its earlier holds, and after those of others for the same
+ * dots.
+ */
 export function withTurn(
   turns: Turns,
   sender: string,

@@ -1,8 +1,10 @@
 /**
- * The layouts of the schema versions that write to a stream. Readers need them for positional bytes, and they record the stream's types.
+ * The layouts of the schema versions that write to a stream. Readers need them for positional bytes, and they record
+ * the stream's types.
  *
- * A layout is published as messages that are begun and never finished (`engine-chunks.ts`). Every release keeps those in its snapshots
- * without reading them, and drops them when they are old. So writers renew their layout, and versions that no longer write are forgotten.
+ * A layout is published as messages that are begun and never finished (`engine-chunks.ts`). Every release keeps those
+ * in its snapshots without reading them, and drops them when they are old. So writers renew their layout, and versions
+ * that no longer write are forgotten.
  */
 
 import { DecodeError } from '../../codec/decode-error'

@@ -1,7 +1,8 @@
 /**
  * The voids and holds of servers that share a stream (`docs/internals/outbox.md`).
  *
- * A notice is a message whose last part is never sent, so earlier releases skip it. A snapshot holds the voids as such a part too.
+ * A notice is a message whose last part is never sent, so earlier releases skip it. A snapshot holds the voids as such
+ * a part too.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

@@ -37,8 +37,8 @@ export interface TakingParts {
 }
 
 /**
- * Returns a function that joins the content of a message, after its voids. What is refused is told, and nothing later of its writer is taken in, where it is clear
- * who that is. Throws only when the store is closed.
+ * Returns a function that joins the content of a message, after its voids. What is refused is told, and nothing later
+ * of its writer is taken in, where it is clear who that is. Throws only when the store is closed.
  */
 export function taking({
   context,

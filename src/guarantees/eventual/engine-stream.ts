@@ -1,8 +1,8 @@
 /**
  * What a stream is known to hold, so that a message has all that is here and not there, and nothing else.
  *
- * It is kept as a version of each class of data, which shares its structure with the replica: what is lacking is their difference,
- * however long ago they were equal. Left out: sending and following (`engine.ts`).
+ * It is kept as a version of each class of data, which shares its structure with the replica: what is lacking is their
+ * difference, however long ago they were equal. Left out: sending and following (`engine.ts`).
  */
 import {
   type CausalContext,
@@ -28,7 +28,9 @@ export type StreamContent = { readonly [of in DataClass]: Delta<AnyCrdt> | undef
 
 /** What a stream is known to hold. */
 export interface EngineStream {
-  /** Whether something is here that the stream lacks, and if so whether to write it now, or later if nobody else does. */
+  /**
+   * Whether something is here that the stream lacks, and if so whether to write it now, or later if nobody else does.
+   */
   readonly isBehind: () => 'no' | 'later' | 'now'
   /** What the stream lacks, and the versions that it will hold with it. */
   readonly lacking: () => { readonly content: StreamContent; readonly versions: StreamContent }

@@ -1,18 +1,25 @@
 /**
  * Decides when to publish to a stream: a single change immediately, and the changes that follow it in batches.
  *
- * The store whose message makes a snapshot due writes it. All stores read the same order, so they need no coordination. If that
- * store fails, the snapshot is due again after a quarter of the interval. Of two snapshots, the engine keeps the later.
+ * The store whose message makes a snapshot due writes it. All stores read the same order, so they need no coordination.
+ * If that store fails, the snapshot is due again after a quarter of the interval. Of two snapshots, the engine keeps
+ * the later.
  *
  * See `engine-stream.ts` for the content, `engine-writers.ts` for changes that can wait, and `engine.ts` for sending.
  */
 import type { Clock } from '../../store/platform'
 
 const nowMs = 5
-/** Each message has its price: those with more than so many changes are followed by a longer wait, up to ten times as long. */
+/**
+ * Each message has its price: those with more than so many changes are followed by a longer wait, up to ten times as
+ * long.
+ */
 const manyChanges = 100
 const stretchMax = 10
-/** How long changes wait that others write, too. Each store waits for another time, so that mostly one of them writes if those do not. */
+/**
+ * How long changes wait that others write, too. Each store waits for another time, so that mostly one of them writes if
+ * those do not.
+ */
 const laterMs = 1000
 
 /** Waits for the moment of the next message. */
@@ -65,9 +72,15 @@ export function gatheringOf(
 
 /** Batching and snapshot options of a relay engine's stream. */
 export interface RelayOptions {
-  /** The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond. Default: 5. */
+  /**
+   * The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond.
+   * Default: 5.
+   */
   readonly gatherMs?: number
-  /** The bytes of messages after which a snapshot is written, but at least twice the size of the last snapshot. Default: 1 MiB. */
+  /**
+   * The bytes of messages after which a snapshot is written, but at least twice the size of the last snapshot. Default:
+   * 1 MiB.
+   */
   readonly snapshotBytes?: number
   /** The number of messages after which a snapshot is written. Default: 2,000. */
   readonly snapshotMessages?: number

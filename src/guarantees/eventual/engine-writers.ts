@@ -1,5 +1,6 @@
 /**
- * Which changes a store writes to a stream at once: its own, and those of peers that do not write to the stream themselves.
+ * Which changes a store writes to a stream at once: its own, and those of peers that do not write to the stream
+ * themselves.
  *
  * What comes from a peer that does is left to that peer for a while. Left out: how long (`engine-timing.ts`).
  */
@@ -13,7 +14,10 @@ import type { AnyCrdt } from '../../types/contract'
 export interface StreamWriters {
   /** A message of this store was read from the stream. */
   readonly add: (store: string) => void
-  /** Some changes were left to their senders, and did not appear in the stream: nothing is left to anybody until a message shows that they write. */
+  /**
+   * Some changes were left to their senders, and did not appear in the stream: nothing is left to anybody until a
+   * message shows that they write.
+   */
   readonly clear: () => void
   /** Whether the stream, which has `held`, lacks a change that no other store is about to write. */
   readonly isDue: (of: DataClass, view: SyncView<AnyCrdt>, held: CausalContext) => boolean

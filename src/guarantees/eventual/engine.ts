@@ -1,11 +1,12 @@
 /**
  * Eventual and causal data over a stream of an engine, beside the peers or in their place.
  *
- * One message is under way at a time, and the next one has all that is here by then and not in the stream. So a message holds whatever
- * its sender had seen, or the stream has that before it: every beginning of the stream is causally closed, whoever wrote it, and it
- * does no harm when a message comes twice. Left out: what is lacking (`engine-stream.ts`), what becomes of what comes
- * (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`), messages larger than the engine takes (`engine-chunks.ts`),
- * other versions of the schema (`engine-layouts.ts`, `engine-codec.ts`), voids and holds (`engine-notices.ts`).
+ * One message is under way at a time, and the next one has all that is here by then and not in the stream. So a message
+ * holds whatever its sender had seen, or the stream has that before it: every beginning of the stream is causally
+ * closed, whoever wrote it, and it does no harm when a message comes twice. Left out: what is lacking
+ * (`engine-stream.ts`), what becomes of what comes (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`),
+ * messages larger than the engine takes (`engine-chunks.ts`), other versions of the schema (`engine-layouts.ts`,
+ * `engine-codec.ts`), voids and holds (`engine-notices.ts`).
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -121,7 +122,9 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   let provenAt: Now | undefined
   /** The last message that was preceded by the own layout. */
   let describedAt = 0
-  /** Set while content is not read, since it may depend on something unreadable. Layouts still are: one may explain it. */
+  /**
+   * Set while content is not read, since it may depend on something unreadable. Layouts still are: one may explain it.
+   */
   let blocked: InvariantError | DecodeError | undefined
   /** What the status says about it, once the end of the stream was reached. */
   let blockedProblem: string | undefined
@@ -172,7 +175,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     }
   }
 
-  /** What comes next was dropped, so a snapshot has it. Or the engine has lost it, and what is lacking then is sent again. */
+  /**
+   * What comes next was dropped, so a snapshot has it. Or the engine has lost it, and what is lacking then is sent
+   * again.
+   */
   const gap = () => {
     gaps++
     held.forget()
@@ -258,7 +264,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     sliceEndMs = clock.monotonicMs() + sliceMs
   }
 
-  /** Release 4cafbd4, whose senders have no name, may write a second type to a field. Its readers skip that, so nothing depends on it. */
+  /**
+   * Release 4cafbd4, whose senders have no name, may write a second type to a field. Its readers skip that, so nothing
+   * depends on it.
+   */
   function isStray({ code }: DecodeError, part: Part | undefined): boolean {
     return code === 'type' && part?.from.includes(' ') === false && codec.failedAtFieldOf(held.versions())
   }

@@ -45,7 +45,8 @@ export interface LocalHandle<T extends AnyCrdt, _G extends Guarantee = 'eventual
    */
   readonly change: (recipe: (edit: Edit<T>) => unknown) => Receipt
   /**
-   * Calls `listener` after each batch of local or remote changes that alters the value. Returns an unsubscribe function.
+   * Calls `listener` after each batch of local or remote changes that alters the value. Returns an unsubscribe
+   * function.
    *
    * @example
    * ```ts
@@ -106,7 +107,10 @@ export interface StoreField {
   readonly place: LocalField
 }
 
-/** The field behind each handle, for `meldkit/edit`. The key is its `subscribe`, which copies and proxies of the handle share. */
+/**
+ * The field behind each handle, for `meldkit/edit`. The key is its `subscribe`, which copies and proxies of the handle
+ * share.
+ */
 export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new WeakMap()
 
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
@@ -135,7 +139,10 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
   )
 }
 
-/** Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its start. */
+/**
+ * Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its
+ * start.
+ */
 const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
   const real = () => rowsCode.get().localRows(context, place, filter, localReader(context, place))
   if (rowsCode.isLoaded()) return real()

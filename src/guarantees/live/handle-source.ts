@@ -1,7 +1,8 @@
 /**
  * Where a subscriber learns that strong or quorum data may have changed: from the members, or from an engine.
  *
- * Silence proves nothing, so a source that has been quiet is asked. If it does not answer, the value is stale within ten seconds.
+ * Silence proves nothing, so a source that has been quiet is asked. If it does not answer, the value is stale within
+ * ten seconds.
  */
 
 import { votersOf } from '../../node/members'
@@ -23,7 +24,9 @@ export interface Source {
   readonly stop: () => void
 }
 
-/** How long a source may be quiet before it is asked, and how long its answer may take unless it is known to be slow. */
+/**
+ * How long a source may be quiet before it is asked, and how long its answer may take unless it is known to be slow.
+ */
 const answerMs = 4000
 const checkMs = answerMs / 2
 

@@ -29,7 +29,8 @@ export interface LiveHandle<V> {
   /** The last value read for subscribers, with its status. It keeps the same reference until either changes. */
   readonly value: LiveValue<V>
   /**
-   * Calls `listener` with each newly agreed value, and when the last one becomes stale. Returns an unsubscribe function.
+   * Calls `listener` with each newly agreed value, and when the last one becomes stale. Returns an unsubscribe
+   * function.
    *
    * @example
    * ```ts

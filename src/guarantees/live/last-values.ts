@@ -1,7 +1,9 @@
 /**
- * Saves the last value that the subscribers of a field have received, so that it is shown as stale after a reload without a connection.
+ * Saves the last value that the subscribers of a field have received, so that it is shown as stale after a reload
+ * without a connection.
  *
- * The records have the format of a strong register (`strong/vote-records.ts`), so a changed row costs only its own bytes.
+ * The records have the format of a strong register (`strong/vote-records.ts`), so a changed row costs only its own
+ * bytes.
  */
 
 import { DecodeError } from '../../codec/decode-error'

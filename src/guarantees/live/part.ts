@@ -1,9 +1,10 @@
 /**
- * Tells subscribers that strong or quorum data may have changed. They then read it again: a member knows what it has stored, but not
- * what is agreed on.
+ * Tells subscribers that strong or quorum data may have changed. They then read it again: a member knows what it has
+ * stored, but not what is agreed on.
  *
- * A subscriber watches a key at all members that it reaches. A member that is watched by a client watches the other members, and passes
- * their notices on. Every finished write is stored by a member of each read quorum, so a subscriber whose reads succeed misses none.
+ * A subscriber watches a key at all members that it reaches. A member that is watched by a client watches the other
+ * members, and passes their notices on. Every finished write is stored by a member of each read quorum, so a subscriber
+ * whose reads succeed misses none.
  */
 
 import { ok } from '../../core/base/outcome'
@@ -170,7 +171,9 @@ function update(context: Context, key: string, watch: Watch): void {
   context.live = live
 }
 
-/** Counts a notice and passes it on. Members get only notices about what this one has stored, or notices would circle. */
+/**
+ * Counts a notice and passes it on. Members get only notices about what this one has stored, or notices would circle.
+ */
 function notify(
   context: Context,
   key: string,

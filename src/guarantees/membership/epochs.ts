@@ -1,5 +1,6 @@
 /**
- * Learns later epochs from peers, looks after joint ones, and refuses removed members. A store loads it when the members change.
+ * Learns later epochs from peers, looks after joint ones, and refuses removed members. A store loads it when the
+ * members change.
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
@@ -44,9 +45,9 @@ function receiveLater(
 }
 
 /**
- * Whether a peer is believed who the later members are, where changes are filtered: a member, one that this store was opened with, and one
- * that may change them. The last two bring a member up to date that has missed so many changes that it knows nobody any more. Who has no
- * vote takes the word of anybody, unless it can ask a member.
+ * Whether a peer is believed who the later members are, where changes are filtered: a member, one that this store was
+ * opened with, and one that may change them. The last two bring a member up to date that has missed so many changes
+ * that it knows nobody any more. Who has no vote takes the word of anybody, unless it can ask a member.
  */
 function isBelieved(
   { self, members, eventual, voting }: StepContext,
@@ -72,8 +73,8 @@ function look(context: StepContext): void {
 }
 
 /**
- * Whether nothing is heard of what a removed one says. It is told so, but for what it tells of members: two that are removed would
- * tell each other without end.
+ * Whether nothing is heard of what a removed one says. It is told so, but for what it tells of members: two that are
+ * removed would tell each other without end.
  */
 function refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
   const told = message as MembersMessage

@@ -34,8 +34,8 @@ export function layoutAt(node: Pick<NodeState, 'schema'>, peer: string, name: st
 }
 
 /**
- * Returns a message if at least half of the members declare another type. This protects a field without data: a first write of the
- * wrong type would keep all of them from opening their storages.
+ * Returns a message if at least half of the members declare another type. This protects a field without data: a first
+ * write of the wrong type would keep all of them from opening their storages.
  */
 export function conflictWithMembers(
   node: Pick<NodeState, 'schema' | 'members'>,

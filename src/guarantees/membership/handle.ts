@@ -100,7 +100,8 @@ export interface StoreMembers {
    *
    * The outcome is `failed` if one of them does not connect by the deadline, or within 5 s.
    *
-   * @throws InvariantError `replica-id` if a name is invalid, or `argument` if it is listed twice. Nothing changes then.
+   * @throws InvariantError `replica-id` if a name is invalid, or `argument` if it is listed twice. Nothing changes
+   * then.
    *
    * @example
    * ```ts
@@ -128,7 +129,8 @@ export interface StoreMembers {
    */
   readonly remove: (names: readonly string[], options?: AskOptions) => Promise<Outcome<StoreMembersValue>>
   /**
-   * Stops this member from voting until it has caught up from the other members. Call it right after you open a restored storage.
+   * Stops this member from voting until it has caught up from the other members. Call it right after you open a
+   * restored storage.
    *
    * @example
    * ```ts
@@ -143,7 +145,8 @@ export interface StoreMembers {
    */
   readonly catchUp: () => Promise<void>
   /**
-   * Lets a member that lost data vote again with the data it has. Acknowledged changes that no other member has are lost.
+   * Lets a member that lost data vote again with the data it has. Acknowledged changes that no other member has are
+   * lost.
    *
    * @example
    * ```ts

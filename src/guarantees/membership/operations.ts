@@ -1,5 +1,6 @@
 /**
- * Runs operations on the members, for every part that asks them: admission, attempts, asks, timers, late answers and new epochs.
+ * Runs operations on the members, for every part that asks them: admission, attempts, asks, timers, late answers and
+ * new epochs.
  *
  * Left out: counting, retries and hedging, which the operation itself does (`quorum/protocols/operation.ts`).
  */
@@ -139,7 +140,10 @@ export function isHiddenAsk(
 
 const namesIn = (groups: Groups, key: string): string => fieldsIn(groups, key).join(', ')
 
-/** Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another epoch never counts. */
+/**
+ * Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another
+ * epoch never counts.
+ */
 export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
   const { members } = context
   if (epoch === members.epoch) return false
@@ -157,7 +161,8 @@ export function isDeferred(context: StepContext, from: string, message: NodeMess
 }
 
 /**
- * Returns true if this member has lost data, and its answer could hide an acknowledged write from a quorum of this size.
+ * Returns true if this member has lost data, and its answer could hide an acknowledged write from a quorum of this
+ * size.
  *
  * It cannot if the quorum needs all members and the others have their data. Only so can one of two members catch up.
  */

@@ -1,5 +1,6 @@
 /**
- * The part that knows the members: it compares epochs with its peers, and passes on later ones. `epochs.ts` has the rare steps.
+ * The part that knows the members: it compares epochs with its peers, and passes on later ones. `epochs.ts` has the
+ * rare steps.
  *
  * Left out: changing them, which is an operation on strong data (`guarantees/strong/reconfigure.ts`).
  */
@@ -28,7 +29,8 @@ export function membershipPart(
   changeFilter: ChangeFilter | undefined,
   epochs: () => Epochs,
 ): Part<unknown, MembersMessage, MembersRequest> {
-  // On reliable connections, peers report later epochs when they connect and when they learn of one. So only a joint epoch needs a timer.
+  // On reliable connections, peers report later epochs when they connect and when they learn of one. So only a joint
+  // epoch needs a timer.
   const keepLooking = (context: StepContext): void => {
     if (!isReliable || context.members.next !== undefined) setTimer(context, ['members'], lookMs)
   }

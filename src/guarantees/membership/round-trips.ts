@@ -1,8 +1,8 @@
 /**
  * Measures how long peers take to answer, and derives every timeout of strong and quorum operations from that.
  *
- * A sample runs from an ask to its first answer, so it includes the peer's disk. An answer counts even if its attempt is over. The
- * handshake of a connection is the first sample.
+ * A sample runs from an ask to its first answer, so it includes the peer's disk. An answer counts even if its attempt
+ * is over. The handshake of a connection is the first sample.
  */
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -79,7 +79,8 @@ export function recordAsk(context: StepContext, peer: string, { attempt, call }:
     if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
     asks.push({ attempt, call, sentMs: nowMs, mostMs: 2 * answerWaitMs(context, [peer]) })
   }
-  // A connection loses nothing, so the answer belongs to the first copy. Elsewhere it may belong to either (Karn's rule).
+  // A connection loses nothing, so the answer belongs to the first copy. Elsewhere it may belong to either (Karn's
+  // rule).
   else if (!isReached(context, peer)) asks[at] = { attempt, call, sentMs: undefined, mostMs: 0 }
   setTiming(context, peer, { samplesMs, asks })
 }
@@ -118,10 +119,11 @@ export function majorityTripMs(node: Node): number {
 }
 
 /**
- * Returns how long to wait for an answer from these peers before asking again: twice the usual or the last time of the slowest.
+ * Returns how long to wait for an answer from these peers before asking again: twice the usual or the last time of the
+ * slowest.
  *
- * @param misses how often in a row the wait was in vain. From the second time on it doubles, since a connection loses nothing.
- * Without a connection, asks may well be lost, and it doubles every twelfth time.
+ * @param misses how often in a row the wait was in vain. From the second time on it doubles, since a connection loses
+ * nothing. Without a connection, asks may well be lost, and it doubles every twelfth time.
  */
 export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, leastMs = answerMsMin): number {
   let waitMs = leastMs

@@ -1,8 +1,8 @@
 /**
  * What operations cost that ask the members: those of quorum and strong data.
  *
- * Assumed: nothing is lost on the way, nobody is up but slow, and no other operation on the datum is under way. Left out: conflicts,
- * which cost two round trips each, and repair, which costs a read one more where members differ.
+ * Assumed: nothing is lost on the way, nobody is up but slow, and no other operation on the datum is under way. Left
+ * out: conflicts, which cost two round trips each, and repair, which costs a read one more where members differ.
  */
 
 import { freshProbability, type StalenessEstimate, staleness } from '../../quorum/estimates/wars'
@@ -48,8 +48,8 @@ export function quorumCosts(places: Places, { read, write }: ReadWrite, tries: T
 }
 
 /**
- * Strong data are agreed on in one round trip by whoever made the last change or read, since it was promised the next; for another it
- * takes three: the promise is refused, a new one is asked for, and the change is accepted.
+ * Strong data are agreed on in one round trip by whoever made the last change or read, since it was promised the next;
+ * for another it takes three: the promise is refused, a new one is asked for, and the change is accepted.
  */
 export function strongCosts(places: Places, tries: Tries) {
   const { readers, writers } = places

@@ -37,7 +37,8 @@ export function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
     return kind === 'flag' ? 'lwwRegister(false)' : kind === 'value' || kind === 'presence' ? merging[kind] : undefined
   }
   if (guarantee === 'strong') return replacing[kind] ?? merging[kind]
-  // Rights end with the store that holds them: a bounded counter is the weaker choice that is told of, and never enough.
+  // Rights end with the store that holds them: a bounded counter is the weaker choice that is told of, and never
+  // enough.
   if (kind === 'stock' && guarantee !== 'eventual') return undefined
   // Quorum data are not agreed on: numbers are joined, or one of two changes would be overwritten.
   if (guarantee === 'quorum' && (kind === 'value' || kind === 'flag')) return replacing[kind]

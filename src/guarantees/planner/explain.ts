@@ -27,28 +27,32 @@ export interface ExplainOptions {
   readonly trials?: number
   /** The seed of the random samples. Default: 1. */
   readonly seed?: number
-  /** The times after a write, in milliseconds, for which `staleness.fresh` is reported. Default: 0, 10, 100 and 1,000. */
+  /**
+   * The times after a write, in milliseconds, for which `staleness.fresh` is reported. Default: 0, 10, 100 and 1,000.
+   */
   readonly afterMs?: readonly number[]
 }
 
-// Takes about 10 ms. With varying latencies it is O(trials × members), up to a second for 64 members. The model of quorum data
-// follows Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012).
+// Takes about 10 ms. With varying latencies it is O(trials × members), up to a second for 64 members. The model of
+// quorum data follows Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012).
 /**
  * Predicts the latency, availability and staleness of a field in a topology.
  *
- * It samples latencies from a seed. With fixed latencies, the result for a field that needs no round trips is exact. The model
- * assumes:
+ * It samples latencies from a seed. With fixed latencies, the result for a field that needs no round trips is exact.
+ * The model assumes:
  *
  * - No message is lost, nothing is slower than the given latencies, and members fail independently.
- * - Weak, eventual, causal, session and bounded changes travel directly from writer to reader. To model a server between them, use a
- * link with a latency of `kind: 'sum'`.
+ * - Weak, eventual, causal, session and bounded changes travel directly from writer to reader. To model a server
+ *   between them, use a link with a latency of `kind: 'sum'`.
  * - A session read starts right after a write on another replica, which is the worst case.
- * - Quorum writes do not overlap, and each reads the newest version first. Sizes that a store would reject are explained too.
- * - All readers and writers use a strong field equally often, one at a time. The last one to use it needs one round trip, any other
- * three.
+ * - Quorum writes do not overlap, and each reads the newest version first. Sizes that a store would reject are
+ *   explained too.
+ * - All readers and writers use a strong field equally often, one at a time. The last one to use it needs one round
+ *   trip, any other three.
  * - A crash hits a writer that has a storage, right after a write.
  *
- * @throws InvariantError `argument` if a value in the topology or options is out of range, or a quorum exceeds the members.
+ * @throws InvariantError `argument` if a value in the topology or options is out of range, or a quorum exceeds the
+ * members.
  *
  * @example
  * ```ts

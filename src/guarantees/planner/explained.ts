@@ -7,16 +7,17 @@ export interface Explained {
   readonly guarantee: Guarantee
   /** The tag of the data type. */
   readonly type: string
-  // Gilbert & Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web Services" (2002).
+  // Gilbert & Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web
+  // Services" (2002).
   /**
-   * The CAP class. `AP`: available in every part of a partitioned network. `CP`: linearizable, but not always available. `neither`:
-   * not always available, and not linearizable.
+   * The CAP class. `AP`: available in every part of a partitioned network. `CP`: linearizable, but not always
+   * available. `neither`: not always available, and not linearizable.
    */
   readonly cap: 'AP' | 'CP' | 'neither'
   // Abadi, "Consistency Tradeoffs in Modern Distributed Database System Design" (IEEE Computer, 2012).
   /**
-   * The PACELC class: availability or consistency during a partition (`PA`, `PC`), and low latency or consistency otherwise (`EL`,
-   * `EC`).
+   * The PACELC class: availability or consistency during a partition (`PA`, `PC`), and low latency or consistency
+   * otherwise (`EL`, `EC`).
    */
   readonly pacelc: `${'PA' | 'PC'}/${'EL' | 'EC'}`
   readonly read: OperationCost
@@ -72,7 +73,8 @@ export interface CrashLosses {
 /**
  * The behavior of a read or write during a partition.
  *
- * `old` means that a read succeeds but is eventually marked `tooStale`. With `fails`, the outcome of a write may also be `unknown`.
+ * `old` means that a read succeeds but is eventually marked `tooStale`. With `fails`, the outcome of a write may also
+ * be `unknown`.
  */
 export type InSplit = 'works' | 'old' | 'waits' | 'fails'
 

@@ -1,15 +1,18 @@
 /**
- * What is true of data that are read and written at once: when changes arrive elsewhere, and what a crash takes with it.
+ * What is true of data that are read and written at once: when changes arrive elsewhere, and what a crash takes with
+ * it.
  *
- * Assumed: writes come at random, each travels from its writer to its reader alone, and nothing is lost on the way. Left out: what
- * arrives earlier because others passed it on, and what arrives late because somebody was away.
+ * Assumed: writes come at random, each travels from its writer to its reader alone, and nothing is lost on the way.
+ * Left out: what arrives earlier because others passed it on, and what arrives late because somebody was away.
  */
 import type { Tries } from './asked-costs'
 import type { CrashLosses, Loss, OperationCost, Staleness } from './explained'
 import { type Pair, type Places, pairsOf } from './topology'
 import { type Drawer, drawerOf, meanOf, quantilesOf, tried } from './trials'
 
-/** How long changes are gathered for a peer while others are on their way to it, as `sync` does unless told otherwise. */
+/**
+ * How long changes are gathered for a peer while others are on their way to it, as `sync` does unless told otherwise.
+ */
 export const batchMostMs = 5
 
 /** What an operation costs that waits for nobody. */
@@ -23,7 +26,8 @@ export const atOnce: OperationCost = {
 /**
  * How long each of many changes takes to another place, ascending.
  *
- * @param gatherMs for how long changes are gathered at most: weak data have a time of their own, others wait for acknowledgements.
+ * @param gatherMs for how long changes are gathered at most: weak data have a time of their own, others wait for
+ * acknowledgements.
  */
 export function deliveriesMs(places: Places, gatherMs: 'acknowledged' | number, tries: Tries): readonly number[] {
   const pairs = pairsOf(places)
@@ -41,8 +45,9 @@ export function stalenessOf(deliveries: readonly number[], { afterMs }: Tries): 
 }
 
 /**
- * The changes of one writer on their way to one reader, one after another. A lone change leaves at once. While others are on their
- * way and not acknowledged it waits, for as long as changes are gathered at most. Weak data wait for their time alone.
+ * The changes of one writer on their way to one reader, one after another. A lone change leaves at once. While others
+ * are on their way and not acknowledged it waits, for as long as changes are gathered at most. Weak data wait for their
+ * time alone.
  */
 function wayOf(
   { between, gapMs }: Places,

@@ -15,7 +15,10 @@ export function rounded(value: number): string {
   return value < 0.005 ? 'under 0.01' : String(Math.round(value * 100) / 100)
 }
 
-/** A part of all in percent, with so many digits that what is less than all does not look like all, nor a little like nothing. */
+/**
+ * A part of all in percent, with so many digits that what is less than all does not look like all, nor a little like
+ * nothing.
+ */
 export function percentText(part: number): string {
   if (part <= 0) return '0 %'
   if (part >= 1) return '100 %'

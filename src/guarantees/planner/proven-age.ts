@@ -1,5 +1,6 @@
 /**
- * How old bounded data can be proven to be: members are asked what they have now and then, and the age counts from the question.
+ * How old bounded data can be proven to be: members are asked what they have now and then, and the age counts from the
+ * question.
  */
 
 import type { Bounded } from '../../schema/fields/bounded'
@@ -8,7 +9,9 @@ import type { Tries } from './asked-costs'
 import type { Places } from './topology'
 import { type Drawer, drawerOf, tried } from './trials'
 
-/** Members are asked three times within the bound, and somewhat earlier by chance, as `guarantees/bounded/part.ts` does. */
+/**
+ * Members are asked three times within the bound, and somewhat earlier by chance, as `guarantees/bounded/part.ts` does.
+ */
 function pauseMs(stalenessMs: number, { below }: Drawer): number {
   const mostMs = stalenessMs / 3
   for (;;) {
@@ -35,7 +38,10 @@ export function provenAgesMs(
   })
 }
 
-/** How likely a read is fresh: when all members are up, since each of them might have something newer, and the bound is kept. */
+/**
+ * How likely a read is fresh: when all members are up, since each of them might have something newer, and the bound is
+ * kept.
+ */
 export function provenPart(
   { stalenessMs }: Bounded<AnyCrdt>,
   { readers, members, upOf }: Places,

@@ -1,4 +1,6 @@
-/** The questions that determine a guarantee. The types, the command line and the documentation are generated from them. */
+/**
+ * The questions that determine a guarantee. The types, the command line and the documentation are generated from them.
+ */
 
 /** A question and its possible answers, as text to display. */
 export interface Question {

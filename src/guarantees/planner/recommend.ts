@@ -21,9 +21,14 @@ export interface Recommendation {
   readonly declaration: string
   /** The reason why no weaker guarantee is enough. */
   readonly because: string
-  /** The next weaker guarantee that supports this kind of data, and the need that it misses. Undefined if there is none. */
+  /**
+   * The next weaker guarantee that supports this kind of data, and the need that it misses. Undefined if there is none.
+   */
   readonly weaker: Alternative | undefined
-  /** The next stronger guarantee that also fits, and its cost. If none fits, the next stronger one and the need that it misses. */
+  /**
+   * The next stronger guarantee that also fits, and its cost. If none fits, the next stronger one and the need that it
+   * misses.
+   */
   readonly stronger: Alternative | undefined
 }
 
@@ -40,7 +45,9 @@ export interface Contradiction {
   /** The questions whose answers conflict. */
   readonly between: readonly QuestionName[]
   readonly because: string
-  /** Two solutions: one if you change the answer to the first question of `between`, and one if you change all the rest. */
+  /**
+   * Two solutions: one if you change the answer to the first question of `between`, and one if you change all the rest.
+   */
   readonly either: readonly [Recommendation, Recommendation]
 }
 
@@ -110,7 +117,10 @@ function becauseOf(guarantee: Guarantee, answers: FieldAnswers): string {
   return 'A weak field holds only one value per writer, so it cannot store this kind of data.'
 }
 
-/** Only a majority can say what is true now, and only who is here answers without a network: all contradictions are between these. */
+/**
+ * Only a majority can say what is true now, and only who is here answers without a network: all contradictions are
+ * between these.
+ */
 function contradiction(answers: FieldAnswers): Contradiction {
   const against = needsOf(answers).filter(([need]) => {
     const both = [need, 'offline'] as const

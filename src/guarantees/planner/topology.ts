@@ -9,8 +9,8 @@ import { checkNumber, checkThat } from '../../quorum/systems/checks'
 import { quorumMembersMax } from '../../quorum/systems/quorums'
 
 /**
- * The machines of a deployment and the latencies between them, as plain JSON. A latency that is a number is constant, in
- * milliseconds.
+ * The machines of a deployment and the latencies between them, as plain JSON. A latency that is a number is constant,
+ * in milliseconds.
  */
 export interface Topology {
   /** The names of the 1 to 64 members. They vote on strong and quorum data, and store a copy of every field. */

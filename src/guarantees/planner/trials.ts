@@ -1,5 +1,6 @@
 /**
- * What predictions are made of: many tries with latencies drawn from a seed, and how long one round of asks takes in each.
+ * What predictions are made of: many tries with latencies drawn from a seed, and how long one round of asks takes in
+ * each.
  */
 import { ln } from '../../core/base/math'
 import { type Random, randomFraction, randomFrom } from '../../core/base/random'
@@ -65,7 +66,10 @@ function isFixed(latency: Latency): latency is Extract<Latency, { kind: 'uniform
   return latency.kind === 'uniform' && latency.fromMs === latency.toMs
 }
 
-/** How long it takes until each member has answered `from`, ascending; `isStored`: until each has what it is asked to keep on disk. */
+/**
+ * How long it takes until each member has answered `from`, ascending; `isStored`: until each has what it is asked to
+ * keep on disk.
+ */
 export type Answers = (from: string, isStored: boolean) => ArrayLike<number>
 
 /** Asks all members, again and again. Where nothing varies it is computed once. */

@@ -1,5 +1,6 @@
 /**
- * Messages and records of quorum data as bytes. A message is one number of their kind, the name of the ask, and the copy behind it as it is.
+ * Messages and records of quorum data as bytes. A message is one number of their kind, the name of the ask, and the
+ * copy behind it as it is.
  *
  * What a copy says is read by who knows the type of its datum (`copy.ts`).
  */

@@ -167,7 +167,9 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
   }
 }
 
-/** Returns why an operation ends for its type. A quorum with data of the declared type outweighs members that differ. */
+/**
+ * Returns why an operation ends for its type. A quorum with data of the declared type outweighs members that differ.
+ */
 function conflictOf(
   context: QuorumContext,
   data: QuorumData,
@@ -320,8 +322,8 @@ function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): st
 /**
  * Whom a round asks.
  *
- * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old one that is gone
- * cannot store anything, and is perhaps why the members change.
+ * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old
+ * one that is gone cannot store anything, and is perhaps why the members change.
  */
 function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: QuorumWork): QuorumPlan {
   const { epoch, members, next } = context.members

@@ -1,5 +1,6 @@
 /**
- * What a member keeps of a quorum datum: for a register the latest write under its version, for every other type all changes, joined.
+ * What a member keeps of a quorum datum: for a register the latest write under its version, for every other type all
+ * changes, joined.
  *
  * Left out: who is asked for it (`coordinator.ts`).
  */
@@ -61,7 +62,10 @@ export interface Made {
 /** How copies of one datum are dealt with. */
 export interface Copies<C extends Copy = Copy> {
   readonly join: Versioning<C>
-  /** Whether a version is so far beyond the one held that it was made up: whoever wrote the largest one there is would be the last to write. */
+  /**
+   * Whether a version is so far beyond the one held that it was made up: whoever wrote the largest one there is would
+   * be the last to write.
+   */
   readonly isMadeUp: (held: C | undefined, offered: C) => boolean
   readonly shown: (copy: C | undefined) => unknown
   /** What a change that was made before is answered with, after what was found now. */
@@ -76,7 +80,10 @@ export interface Copies<C extends Copy = Copy> {
   readonly decode: (bytes: Uint8Array, limits?: Limits, schemas?: Schemas) => C
 }
 
-/** How copies of a datum of this type are dealt with. Hosted ones name their fields, since no description has their layout. */
+/**
+ * How copies of a datum of this type are dealt with. Hosted ones name their fields, since no description has their
+ * layout.
+ */
 export function copiesOf(type: AnyCrdt, isHosted = false): Copies {
   return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type, isHosted)) as unknown as Copies
 }
@@ -145,8 +152,8 @@ export function ifReadable<Result>(read: () => Result): Result | undefined {
 }
 
 /**
- * A change is stored alone, so its dots must be of a writer whose earlier changes were all found: where one is missing, which may
- * still come to light, another writer goes on.
+ * A change is stored alone, so its dots must be of a writer whose earlier changes were all found: where one is missing,
+ * which may still come to light, another writer goes on.
  */
 function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Delta<T>> {
   // What is joined into it says by absence what was removed, and keeps no marks of what everybody has seen.

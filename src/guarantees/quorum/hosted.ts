@@ -1,7 +1,8 @@
 /**
  * Quorum fields that a member keeps although its schema lacks them.
  *
- * The asks of other members bring the outline of the type, to join copies, and the quorum sizes, to transfer them when the members change.
+ * The asks of other members bring the outline of the type, to join copies, and the quorum sizes, to transfer them when
+ * the members change.
  */
 
 import { isWellFormed } from '../../clocks/replica-id'

@@ -166,7 +166,10 @@ function look(
   if (running.length < operationsMax) beginBeside(context, data, { id: ownId(context), key, work })
 }
 
-/** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has stored it already. */
+/**
+ * A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has
+ * stored it already.
+ */
 function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun, reason: string): void {
   const mayHold = run.mayHold || run.state.slots.some(({ state }) => state === 'yes')
   take(context, run)

@@ -1,8 +1,9 @@
 /**
  * What a member does about quorum data for peers that have no vote, where changes are filtered.
  *
- * Who may not write may still read, and a read with awaited repair brings members what they lack. They take nothing from such a peer: a
- * member looks itself whether the others hold it. It finds it, since it has told such a peer only what enough members hold.
+ * Who may not write may still read, and a read with awaited repair brings members what they lack. They take nothing
+ * from such a peer: a member looks itself whether the others hold it. It finds it, since it has told such a peer only
+ * what enough members hold.
  */
 
 import { shownBy } from '../../node/change-filter'
@@ -16,7 +17,10 @@ import { type Held, heldBy, heldWith } from './records'
 import { hasBase, offeredIn, type QuorumSettings, understood } from './replica'
 import type { QuorumContext, QuorumDatum, QuorumProxyWork } from './state'
 
-/** The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it needs none. */
+/**
+ * The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it
+ * needs none.
+ */
 export function proxyWorkFor(
   context: QuorumContext,
   { data, changeFilter, limits }: QuorumSettings,

@@ -111,8 +111,8 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
 }
 
 /**
- * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of another schema is no fault of the peer's; any
- * other that does not decode, or forks what is held, ends the connection.
+ * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of another schema is no
+ * fault of the peer's; any other that does not decode, or forks what is held, ends the connection.
  */
 export function understood<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
@@ -137,8 +137,8 @@ function isNewer(error: unknown): boolean {
 }
 
 /**
- * Reads the copies that are on disk. Who has lost one does not answer for it any more, since others may rest on it; one of a newer schema
- * stays as it is.
+ * Reads the copies that are on disk. Who has lost one does not answer for it any more, since others may rest on it; one
+ * of a newer schema stays as it is.
  *
  * @throws InvariantError `schema` when a record is of another type.
  */

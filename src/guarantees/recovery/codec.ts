@@ -23,13 +23,19 @@ export interface Report {
 
 export interface RecoveryMessage extends Report {
   readonly to: 'recovery'
-  /** `ask` and `handshake` list all marks, and `ask` wants a `handshake` in return. `update` lists none, or one to check. */
+  /**
+   * `ask` and `handshake` list all marks, and `ask` wants a `handshake` in return. `update` lists none, or one to
+   * check.
+   */
   readonly kind: (typeof kinds)[number]
 }
 
 const kinds = ['ask', 'handshake', 'update'] as const
 
-/** Added to the number of the loss if each mark is followed by its proof, or by 0. Other reports are those of release 0ea9a66. */
+/**
+ * Added to the number of the loss if each mark is followed by its proof, or by 0. Other reports are those of release
+ * 0ea9a66.
+ */
 const provenFlag = 64
 
 function writeMark({ head }: BlobWriter, { life, count, proof = 0 }: Mark, hasProofs: boolean): void {

@@ -1,8 +1,8 @@
 /**
  * The numbered writes of a member, and the test that shows whether its storage still has them all.
  *
- * A count alone is not enough: a restored member goes on counting, and soon passes the number that others remember. So each count
- * belongs to one start of the member.
+ * A count alone is not enough: a restored member goes on counting, and soon passes the number that others remember. So
+ * each count belongs to one start of the member.
  */
 
 /** A write of a member: the start in which it was made, and its number among the writes of all starts. */
@@ -56,7 +56,8 @@ export function withFloor({ floor, lives }: WriteHistory, count: number): WriteH
 /**
  * Returns a history that includes every write made before a time, even those that it has never heard of.
  *
- * The count jumps to 100 for each millisecond of that time. No member writes that fast, so all earlier counts are lower.
+ * The count jumps to 100 for each millisecond of that time. No member writes that fast, so all earlier counts are
+ * lower.
  */
 export function withAllBefore(history: WriteHistory, wallMs: number): WriteHistory {
   return withFloor(history, Math.floor(wallMs * 100))

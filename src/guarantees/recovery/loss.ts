@@ -1,8 +1,9 @@
 /**
  * A member that lost data, from the moment it finds out until it votes again.
  *
- * Copying the data of the others is not enough: a vote from before the loss may still be under way, and complete a majority later. So
- * the member starts a change of members to the same members. That moves all data to a quorum without it, and voids all earlier votes.
+ * Copying the data of the others is not enough: a vote from before the loss may still be under way, and complete a
+ * majority later. So the member starts a change of members to the same members. That moves all data to a quorum without
+ * it, and voids all earlier votes.
  */
 
 import { show } from '../../core/base/error'
@@ -21,7 +22,9 @@ const causes: Readonly<Record<Loss, string>> = {
   damaged: 'its storage was damaged',
 }
 
-/** Records whether a member has lost data, for `status()` and the console. `witness` is the client that has shown it. */
+/**
+ * Records whether a member has lost data, for `status()` and the console. `witness` is the client that has shown it.
+ */
 export function setLoss(context: RecoveryContext, name: string, loss: Loss | undefined, witness?: string): void {
   if (context.voting.lost.has(name) === (loss !== undefined)) return
   const lost = new Map(context.voting.lost)

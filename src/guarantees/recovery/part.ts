@@ -1,9 +1,9 @@
 /**
  * The part that finds out when a member has lost data.
  *
- * A member numbers its writes. It sends the number with each handshake, and after each vote. The others remember it, and send it back
- * with their handshakes. A member that lacks such a write has lost data (`loss.ts`). A sole member relies on its clients
- * instead (`witnesses.ts`).
+ * A member numbers its writes. It sends the number with each handshake, and after each vote. The others remember it,
+ * and send it back with their handshakes. A member that lacks such a write has lost data (`loss.ts`). A sole member
+ * relies on its clients instead (`witnesses.ts`).
  */
 
 import { ok } from '../../core/base/outcome'
@@ -42,7 +42,9 @@ export type RecoveryRequest =
 
 type RecoveryTimer = readonly ['recovery', 'catch up' | 'save'] | readonly ['recovery', 'check', turnsLeft: number]
 
-/** After a start, a member waits half a second for the handshakes of the others, or five round trips if that is longer. */
+/**
+ * After a start, a member waits half a second for the handshakes of the others, or five round trips if that is longer.
+ */
 const checkMs = 100
 const checkTurns = 5
 
@@ -181,7 +183,10 @@ function forgive(context: RecoveryContext, beforeMs: number): void {
 
 const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
 
-/** On a slow link, the time of the check is over before the first member has connected. So it counts from that connection. */
+/**
+ * On a slow link, the time of the check is over before the first member has connected. So it counts from that
+ * connection.
+ */
 function prolongCheck(context: RecoveryContext, roundTripMs: number): void {
   const { heard, needed } = context.recovery
   if (needed === 0 || (heard.length > 0 && !isChecking(context))) return

@@ -24,7 +24,8 @@ const encodeSecret = (secret: Uint8Array): Uint8Array => checked(secretMark, to 
  * Adds the secret and `prove` to a part.
  *
  * @param fresh 16 random bytes. They become the secret unless the storage has one.
- * @param place names the member, its store and its room. A copy of a room has the same secret, but its proofs must not stop the original.
+ * @param place names the member, its store and its room. A copy of a room has the same secret, but its proofs must not
+ * stop the original.
  */
 export function withProofs(part: Part, fresh: Uint8Array, place: string): Part<WithSecret> & Prover<WithSecret> {
   return {

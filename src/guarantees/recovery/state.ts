@@ -9,10 +9,16 @@ import type { StepContext } from '../../node/part'
 import { encodeReport, type Loss, type RecoveryMessage, type Report, reportRecord } from './codec'
 import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
 
-/** `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied from another member. */
+/**
+ * `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied
+ * from another member.
+ */
 export interface RecoveryState extends Report {
   readonly hasBegun: boolean
-  /** The history on disk. Only this one is sent: a write that a crash takes back was never acknowledged, so it is no loss. */
+  /**
+   * The history on disk. Only this one is sent: a write that a crash takes back was never acknowledged, so it is no
+   * loss.
+   */
   readonly saved: WriteHistory
   readonly savedLoss: Loss | undefined
   /** The writes under way, and the peers whose answers wait for each. */

@@ -1,8 +1,9 @@
 /**
  * Clients as the witnesses of a sole member, which has no other member to remember its writes.
  *
- * The member numbers each step that changes strong or quorum data. Its last saved mark precedes whatever it next sends a client about
- * such data. The client saves the mark, and returns it first on each connection. A member that lacks that write stops (`loss.ts`).
+ * The member numbers each step that changes strong or quorum data. Its last saved mark precedes whatever it next sends
+ * a client about such data. The client saves the mark, and returns it first on each connection. A member that lacks
+ * that write stops (`loss.ts`).
  */
 
 import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -137,7 +138,8 @@ export function checkReturned(
   const mayChange = (...data: string[]): boolean =>
     changeFilter?.({ of: 'strong', from, writers: [from], data, value: {} }, true) === undefined
   const { proof, ...bare } = mark
-  // A running start has all its writes, unless its process was replaced by a snapshot of its memory. Only a proof shows that.
+  // A running start has all its writes, unless its process was replaced by a snapshot of its memory. Only a proof shows
+  // that.
   const isTrusted = mark.life !== context.life && keys.some(key => fieldsIn(groups, key).some(name => mayChange(name)))
   // Without fields, the filter also accepts a client that may only call actions.
   if (!isTrusted && !(proof !== undefined && mayChange() && proof === withProof(context, bare).proof)) return
@@ -146,9 +148,11 @@ export function checkReturned(
 }
 
 /**
- * Refuses an ask while a sole member has stopped, so that the operation fails at once. Returns false for any other message.
+ * Refuses an ask while a sole member has stopped, so that the operation fails at once. Returns false for any other
+ * message.
  *
- * An ask is dropped until the stop is saved. If another process has the later data, the client then retries with that data.
+ * An ask is dropped until the stop is saved. If another process has the later data, the client then retries with that
+ * data.
  */
 export function refusesAsk(context: RecoveryContext, from: string, message: NodeMessage): boolean {
   const { loss, savedLoss } = context.recovery

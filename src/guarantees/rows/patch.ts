@@ -1,8 +1,8 @@
 /**
  * The patches of a `RowLog`: a patch replaces whole rows, and deletes others.
  *
- * Rows are never joined, so a dot only has to be unique within its row. That lets clients change different rows at the same time,
- * all under the one writer of strong data.
+ * Rows are never joined, so a dot only has to be unique within its row. That lets clients change different rows at the
+ * same time, all under the one writer of strong data.
  */
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'
@@ -32,7 +32,10 @@ export interface RowType {
 /** All changes have this writer. */
 export const strongWriter: ReplicaId = /* @__PURE__ */ replicaId('strong')
 
-/** Returns a version with other rows that has seen what both have seen. It keeps one mark per writer, since it is never merged. */
+/**
+ * Returns a version with other rows that has seen what both have seen. It keeps one mark per writer, since it is never
+ * merged.
+ */
 export function withState(state: AnyChamp, a: Rows, b: Rows = a): Rows {
   const stamp = Math.max(a.stamp, b.stamp)
   const seen = mapReplicas(joinContexts(a.seen, b.seen), runs => [1, runs.at(-1) as number])
@@ -162,7 +165,9 @@ export function compacted(rowType: RowType, log: RowLog): RowLog {
   return next
 }
 
-/** Lets a log that arrived whole share its unchanged rows with an earlier version, so that live views stay incremental. */
+/**
+ * Lets a log that arrived whole share its unchanged rows with an earlier version, so that live views stay incremental.
+ */
 export function shareRows(rowType: RowType, log: RowLog, earlier: Rows): void {
   const { type } = rowType
   const rows = rowsOfLog(rowType, log)

@@ -1,8 +1,9 @@
 /**
- * A map or set as bytes: a snapshot, and the patches since then. Stores can extend, compare and send it without knowing its type.
+ * A map or set as bytes: a snapshot, and the patches since then. Stores can extend, compare and send it without knowing
+ * its type.
  *
- * Each version has an id, which hashes its history. So a store that has an earlier version needs only the patches after it.
- * `patch.ts` gives the bytes their meaning.
+ * Each version has an id, which hashes its history. So a store that has an earlier version needs only the patches after
+ * it. `patch.ts` gives the bytes their meaning.
  */
 
 import { checksum } from '../../codec/checksum'
@@ -17,7 +18,10 @@ export class Patch {
   ) {}
 }
 
-/** `snapshot` lacks the last `count` patches, which take `patchBytes`. Earlier patches are kept only for peers that are behind. */
+/**
+ * `snapshot` lacks the last `count` patches, which take `patchBytes`. Earlier patches are kept only for peers that are
+ * behind.
+ */
 export class RowLog {
   constructor(
     readonly snapshot: Uint8Array,
@@ -108,7 +112,9 @@ export function extended(log: RowLog, { after, patches }: LogTail): RowLog | und
   return appended(common, patches.slice(shared))
 }
 
-/** Returns the ids of versions at growing distances. A peer on another branch, or behind, then finds one that is close. */
+/**
+ * Returns the ids of versions at growing distances. A peer on another branch, or behind, then finds one that is close.
+ */
 export function recentIds({ last, count }: RowLog): readonly number[] {
   const ids: number[] = []
   let patch = last

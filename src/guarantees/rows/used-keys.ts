@@ -1,7 +1,8 @@
 /**
  * Finds out which keys of a map or set a recipe uses, so that it can run on a map that has only some rows.
  *
- * A run counts only if the map had the right row for each of these keys. Otherwise the caller discards it, even if it threw.
+ * A run counts only if the map had the right row for each of these keys. Otherwise the caller discards it, even if it
+ * threw.
  */
 
 import type { Scalar } from '../../core/collections/key'

@@ -1,9 +1,11 @@
 /**
- * The tokens of sessions on a node: which changes stand for all that is here, and whether all is here that a token stands for.
+ * The tokens of sessions on a node: which changes stand for all that is here, and whether all is here that a token
+ * stands for.
  *
- * Nobody has a causal change without everything that its author had seen. So the last change that was made here stands for all that
- * was here then, and beside it a token names only writers of whom something came since. That holds whatever disks forget, whoever
- * is a member, and however often nodes start anew: it is said of changes, not of nodes. Left out: waiting (`guarantees/session/handle.ts`).
+ * Nobody has a causal change without everything that its author had seen. So the last change that was made here stands
+ * for all that was here then, and beside it a token names only writers of whom something came since. That holds
+ * whatever disks forget, whoever is a member, and however often nodes start anew: it is said of changes, not of nodes.
+ * Left out: waiting (`guarantees/session/handle.ts`).
  */
 
 import { prefixOf, versionOf } from '../../clocks/causal-context'
@@ -37,8 +39,9 @@ export function missingIn(state: NodeState, token: SessionToken): number {
 /**
  * Whether a member should make a change that edits nothing before it makes a token, which would name too many writers.
  *
- * Such a change is news to other members, which may need one in their turn. So they are counted on top: what they do for each other
- * never is a reason for more. Who is no member makes none, since others may not take its changes; its tokens may be long.
+ * Such a change is news to other members, which may need one in their turn. So they are counted on top: what they do
+ * for each other never is a reason for more. Who is no member makes none, since others may not take its changes; its
+ * tokens may be long.
  */
 export function isTokenLong(state: NodeState, writersMax = 10): boolean {
   const voters = votersOf(state.members)

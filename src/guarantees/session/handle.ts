@@ -44,7 +44,8 @@ export interface SessionReceipt extends Receipt {
  */
 export interface SessionHandle<T extends AnyCrdt> {
   /**
-   * Reads the value once this replica has everything that the token covers. The outcome is `failed` if the deadline passes first.
+   * Reads the value once this replica has everything that the token covers. The outcome is `failed` if the deadline
+   * passes first.
    *
    * @example
    * ```ts

@@ -1,8 +1,8 @@
 /**
  * The acceptors of a node: its votes on strong data, and answers that wait for the disk.
  *
- * An answer leaves when all that it tells of is on disk; an ask counts in its epoch alone. Left out: operations (`proposer.ts`), and peers
- * that have no vote where changes are filtered (`clients.ts`).
+ * An answer leaves when all that it tells of is on disk; an ask counts in its epoch alone. Left out: operations
+ * (`proposer.ts`), and peers that have no vote where changes are filtered (`clients.ts`).
  */
 
 import { isWellFormed } from '../../clocks/replica-id'

@@ -25,8 +25,8 @@ type State = CasState<RegisterValue>
 export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
 
 /**
- * How what a peer wants to be accepted stands to the newest state: `same`, as what a read has found; `made`, a change that is in it;
- * `next`, a change of just that; `outdated`, if anything came between.
+ * How what a peer wants to be accepted stands to the newest state: `same`, as what a read has found; `made`, a change
+ * that is in it; `next`, a change of just that; `outdated`, if anything came between.
  */
 export function standingOf(asked: State, operation: OperationId, found: State): 'same' | 'made' | 'next' | 'outdated' {
   const { replica: writer, number } = operationIdParts(operation)
@@ -38,7 +38,10 @@ export function standingOf(asked: State, operation: OperationId, found: State): 
   return asked.places === found.places + 1 && comesFrom(asked, found, writer) ? 'next' : 'outdated'
 }
 
-/** Whether a state holds the last operation of another, so that it was made from it; a writer's next operation takes the place of its last. */
+/**
+ * Whether a state holds the last operation of another, so that it was made from it; a writer's next operation takes the
+ * place of its last.
+ */
 function comesFrom({ rows }: State, before: State, writer: string | undefined): boolean {
   const last = before.rows.at(-1)
   return (
@@ -70,7 +73,8 @@ export function filteredChange(
       : 'The change is not based on the current members.'
     return { data, reason: why && rejectedBy(self, [], why) }
   }
-  // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a right to write, too.
+  // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a
+  // right to write, too.
   const names = data.length > 0 ? data : namesIn(key, found)
   const before = () => found ?? {}
   const growth = () => memoryOf(asked) - memoryOf(found)
@@ -105,7 +109,9 @@ export function retypingChange(
 
 const namesIn = (key: string, value: RegisterValue | undefined) => (value ? fieldsOfEntries(Object.keys(value)) : [key])
 
-/** Whether a peer may not write to a register, whatever it writes: each field is forbidden without a look at its value. */
+/**
+ * Whether a peer may not write to a register, whatever it writes: each field is forbidden without a look at its value.
+ */
 export function isReadOnly(
   changeFilter: ChangeFilter | undefined,
   key: string,

@@ -1,10 +1,11 @@
 /**
  * The queue of peers without a vote that use a register through this member.
  *
- * Those who want to change it have their turn one after another. Each gets the newest state, with the changes before it that are not
- * agreed on yet, and what it makes of it is what the next one gets. What was made while a round was under way goes into the next round as
- * one state, and is answered when that is agreed on. If something else came between, all that was built on it is made again: a change is
- * done when its row is in what is agreed on. Left out: what a peer may ask for (`clients.ts`).
+ * Those who want to change it have their turn one after another. Each gets the newest state, with the changes before it
+ * that are not agreed on yet, and what it makes of it is what the next one gets. What was made while a round was under
+ * way goes into the next round as one state, and is answered when that is agreed on. If something else came between,
+ * all that was built on it is made again: a change is done when its row is in what is agreed on. Left out: what a peer
+ * may ask for (`clients.ts`).
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -173,7 +174,10 @@ function followLeader(
   setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
 }
 
-/** How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask comes first. */
+/**
+ * How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask
+ * comes first.
+ */
 function waitMs(context: StrongContext, { other, waiting, readers, early, made }: ClientQueue): number {
   const now = context.moment.monotonicMs
   const [reader] = readers
@@ -208,7 +212,10 @@ function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | unde
   return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
 
-/** How long a turn may last while others wait. A peer on a slow link gets twice the time of its last turn, or of its round trip. */
+/**
+ * How long a turn may last while others wait. A peer on a slow link gets twice the time of its last turn, or of its
+ * round trip.
+ */
 function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, via }: QueuedClient): number {
   const usualMs = Math.min(turnMs.most, Math.max(turnMs.least, turnTimes * tookMs))
   const ownMs = slow.get(from)?.tookMs ?? roundTripMs(context, via ?? from)
@@ -236,7 +243,10 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
   setQueue(context, key, { holder: undefined, slow: slow.set(from, { sinceMs, tookMs: undefined }) })
 }
 
-/** Gives the next one its turn, and begins the next round, as far as that is possible now. `isDue` puts it before this member. */
+/**
+ * Gives the next one its turn, and begins the next round, as far as that is possible now. `isDue` puts it before this
+ * member.
+ */
 export function advance(context: StrongContext, key: string, isDue = false): void {
   const { round, isOwn } = under(context, key)
   let queue = queueOf(context, key)
@@ -341,12 +351,18 @@ export function lookAtQueue(context: StrongContext, key: string): void {
   }
 }
 
-/** Whether the other members seem to answer, or this one's own disk is as slow. Else clients are not kept from asking another member. */
+/**
+ * Whether the other members seem to answer, or this one's own disk is as slow. Else clients are not kept from asking
+ * another member.
+ */
 function hasMajority({ strong, voting, saved }: StrongContext, key: string): boolean {
   return voting.token > saved || !strong.running.some(run => run.key === key && run.patience.misses > 1)
 }
 
-/** A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False for anything else. */
+/**
+ * A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False
+ * for anything else.
+ */
 export function dropAsk(context: StrongContext, from: string, name: AskName): boolean {
   const isIt = (each: QueuedClient | undefined) =>
     each !== undefined && (each.via ?? each.from) === from && isSameAsk(each.name, name)
@@ -390,7 +406,9 @@ export function leaveQueues(context: StrongContext, peer: string): void {
   }
 }
 
-/** Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again. */
+/**
+ * Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again.
+ */
 export function refuse(context: StrongContext, key: string, client: QueuedClient): void {
   const { again } = queueOf(context, key)
   if (!again.includes(client.from)) setQueue(context, key, { again: [...again.slice(-clientsMax), client.from] })

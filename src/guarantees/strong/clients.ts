@@ -1,10 +1,11 @@
 /**
- * What peers without a vote ask a member to do to strong data: the member looks for them, lets them have their turn, and takes what they
- * have made.
+ * What peers without a vote ask a member to do to strong data: the member looks for them, lets them have their turn,
+ * and takes what they have made.
  *
- * To such a peer a member is an acceptor that always knows what is agreed on: it answers `prepare` with the state that the peer may build
- * on, and `accept` when its change is agreed on. The peer's ballots mean nothing here. An acceptor could not judge what such a peer wants: a
- * value that it holds already may be old, and under a new ballot it would replace a newer one. Left out: the queue (`client-queue.ts`).
+ * To such a peer a member is an acceptor that always knows what is agreed on: it answers `prepare` with the state that
+ * the peer may build on, and `accept` when its change is agreed on. The peer's ballots mean nothing here. An acceptor
+ * could not judge what such a peer wants: a value that it holds already may be old, and under a new ballot it would
+ * replace a newer one. Left out: the queue (`client-queue.ts`).
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -60,7 +61,10 @@ export function servesClient(
   return true
 }
 
-/** Whether a peer that may only read asks for a turn to write. It gets one if it asks again: there may be nothing that it would change. */
+/**
+ * Whether a peer that may only read asks for a turn to write. It gets one if it asks again: there may be nothing that
+ * it would change.
+ */
 function getsNoTurn(
   { strong }: StrongContext,
   changeFilter: ChangeFilter | undefined,
@@ -101,8 +105,8 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
     return
   }
   const standing = found && standingOf(asked, name.operation, found)
-  // Without a turn nobody comes before those who wait for one. What was made in a turn of another member, or in one that is over, may be
-  // built on what was never agreed on, and a state does not show that.
+  // Without a turn nobody comes before those who wait for one. What was made in a turn of another member, or in one
+  // that is over, may be built on what was never agreed on, and a state does not show that.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
   const wanted = found && standing === 'next' ? { key, from, found, asked } : undefined
   const { data = [], reason } = wanted

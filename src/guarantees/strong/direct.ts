@@ -1,8 +1,8 @@
 /**
  * Changes registers at a sole member without a round, so that the vote can share a storage write with other records.
  *
- * A claim waits among the operations of its register like a change of this member. Once it is held, no other operation starts. So
- * direct changes take turns with reads, rounds and clients.
+ * A claim waits among the operations of its register like a change of this member. Once it is held, no other operation
+ * starts. So direct changes take turns with reads, rounds and clients.
  */
 
 import { ballotOf } from '../../quorum/protocols/ballot'
@@ -71,7 +71,9 @@ function accept(context: StrongContext, key: string, value: RegisterValue): void
 /** Lets the clients build on the new state. A change that was made without a turn since the claim is made again. */
 function moveQueue(context: StrongContext, key: string, state: CasState<RegisterValue>): void {
   const moved = (each: WaitingOperation): WaitingOperation =>
-    each.key === key && each.work.kind === 'round' ? { ...each, work: { ...each.work, base: state, next: state, made: [] } } : each // biome-ignore format: one line
+    each.key === key && each.work.kind === 'round'
+      ? { ...each, work: { ...each.work, base: state, next: state, made: [] } }
+      : each
   const { waiting } = context.strong
   const { made, holder } = queueOf(context, key)
   const inRounds = waiting.flatMap(each => (each.key === key && each.work.kind === 'round' ? each.work.made : []))

@@ -1,9 +1,9 @@
 /**
  * One operation on strong data in an engine: read, change, compare-and-set, until it is done or nobody waits any more.
  *
- * An `unknown` of the engine is followed by a read: the registers say whether the operation is in them. What was sent and not answered
- * can no longer take effect once a register has another revision. So it is done once, however often it is sent. Left out: its turn and
- * its name (`engine.ts`), and what registers hold (`engine-registers.ts`).
+ * An `unknown` of the engine is followed by a read: the registers say whether the operation is in them. What was sent
+ * and not answered can no longer take effect once a register has another revision. So it is done once, however often it
+ * is sent. Left out: its turn and its name (`engine.ts`), and what registers hold (`engine-registers.ts`).
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
@@ -112,7 +112,10 @@ export async function runUpdate(
   return ended(run, run.problem)
 }
 
-/** Changes the registers while nobody else does. Without an outcome the engine has not answered, and what was `sent` may be open. */
+/**
+ * Changes the registers while nobody else does. Without an outcome the engine has not answered, and what was `sent` may
+ * be open.
+ */
 async function runLocked(
   run: Running & { readonly id: OperationId },
   make: RegisterChange,

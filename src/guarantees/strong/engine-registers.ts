@@ -1,8 +1,9 @@
 /**
  * What an operation on strong data makes of the registers that an engine holds: pure, so that it can be done again.
  *
- * The same registers as those of CASPaxos (`quorum/protocols/cas-state.ts`), each with the last operation of every writer. Several registers
- * are changed as one where the engine has transactions: then the operation stands in each of them.
+ * The same registers as those of CASPaxos (`quorum/protocols/cas-state.ts`), each with the last operation of every
+ * writer. Several registers are changed as one where the engine has transactions: then the operation stands in each of
+ * them.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
@@ -37,7 +38,10 @@ export function registerOf(entry: EngineEntry): Register {
   return { entry, state: entry.value === undefined ? emptyCasState() : decodeRegister(entry.value) }
 }
 
-/** Returns the bytes of a register. Near the engine's limit the results make room for the value, and then the oldest rows. */
+/**
+ * Returns the bytes of a register. Near the engine's limit the results make room for the value, and then the oldest
+ * rows.
+ */
 export function bytesOfRegister(state: CasState<RegisterValue>, bytesMax: number): Uint8Array {
   let bytes = encodeRegister(state)
   if (bytes.length <= bytesMax) return bytes

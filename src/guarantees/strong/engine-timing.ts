@@ -3,9 +3,14 @@
 import type { EngineDeadline } from '../../store/engine-adapter'
 import type { Clock } from '../../store/platform'
 
-/** The shortest wait for one answer. It doubles after a timeout, up to the second number, unless the engine is known to be slower. */
+/**
+ * The shortest wait for one answer. It doubles after a timeout, up to the second number, unless the engine is known to
+ * be slower.
+ */
 const answerMs = { least: 3000, most: 24_000 }
-/** An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer. */
+/**
+ * An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer.
+ */
 const triedMs = 10_000
 const triedAnswers = 32
 

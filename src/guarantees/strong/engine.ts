@@ -110,7 +110,10 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     }
   }
 
-  /** Remembers what it leaves only if nobody came since the last time: where many change a register, that would be out of date. */
+  /**
+   * Remembers what it leaves only if nobody came since the last time: where many change a register, that would be out
+   * of date.
+   */
   async function update(
     run: Running,
     keys: readonly string[],
@@ -212,7 +215,10 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
 
 /** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */
 interface EngineQueue {
-  /** Calls `start` when all who came before on any of these keys have left. Gives back how to leave, which also gives a place up. */
+  /**
+   * Calls `start` when all who came before on any of these keys have left. Gives back how to leave, which also gives a
+   * place up.
+   */
   readonly enter: (keys: readonly string[], start: () => void) => () => void
 }
 

@@ -1,7 +1,9 @@
 /**
- * Reads and writes one field of a register: a plain value for `register`, a log for maps and sets, and otherwise an encoded replica.
+ * Reads and writes one field of a register: a plain value for `register`, a log for maps and sets, and otherwise an
+ * encoded replica.
  *
- * An encoded replica has its layout beside it. To acceptors, engines and release 4cafbd4, that is one more field of the group.
+ * An encoded replica has its layout beside it. To acceptors, engines and release 4cafbd4, that is one more field of the
+ * group.
  */
 
 import { uint32At } from '../../codec/checksum'
@@ -149,7 +151,10 @@ export function isTypeConflict(error: unknown): error is InvariantError {
   return error instanceof InvariantError && error.code === 'schema'
 }
 
-/** Returns the error for the first of these fields whose data has another type. Other unreadable data fails when it is used. */
+/**
+ * Returns the error for the first of these fields whose data has another type. Other unreadable data fails when it is
+ * used.
+ */
 export function conflictIn(
   fields: readonly TypedField[],
   data: RegisterValue | undefined,
@@ -182,7 +187,10 @@ export function isReadable(field: TypedField, data: RegisterValue, versions: Oth
   }
 }
 
-/** Returns the data with another datum for a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
+/**
+ * Returns the data with another datum for a field. A plain value needs a layout only if it could be mistaken for an
+ * encoded replica.
+ */
 export function withDatum({ name, type }: TypedField, data: RegisterValue, datum: StrongDatum): RegisterValue {
   if (datumIn(data, name) === datum) return data
   return withEntry(data, name, datum, looksEncoded(datum) ? layoutText(type) : undefined)
@@ -222,7 +230,9 @@ export function withValue(
   return withChange(field, data, set, versions)
 }
 
-/** Returns the data after a recipe has changed a field. All changes have one writer, since they come one after another. */
+/**
+ * Returns the data after a recipe has changed a field. All changes have one writer, since they come one after another.
+ */
 export function withChange(
   field: TypedField,
   data: RegisterValue,
@@ -305,8 +315,8 @@ export function withoutLogs(
 }
 
 /**
- * Compacts the logs that have grown by the patches of other stores. Returns undefined if a log is much too long, and none of
- * these fields has its layout. The store must then fetch a new snapshot.
+ * Compacts the logs that have grown by the patches of other stores. Returns undefined if a log is much too long, and
+ * none of these fields has its layout. The store must then fetch a new snapshot.
  */
 export function withShortLogs(
   fields: readonly TypedField[],

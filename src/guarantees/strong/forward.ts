@@ -1,9 +1,10 @@
 /**
- * Passes on what peers without a vote ask, so that those of all members are in one queue: that of the first member that can be reached.
- * Members that all ran rounds for their own clients would void each other's.
+ * Passes on what peers without a vote ask, so that those of all members are in one queue: that of the first member that
+ * can be reached. Members that all ran rounds for their own clients would void each other's.
  *
- * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where changes are filtered,
- * this member does that before it passes them on: only it knows the rights of its peers, and the others believe it.
+ * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where
+ * changes are filtered, this member does that before it passes them on: only it knows the rights of its peers, and the
+ * others believe it.
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
@@ -124,7 +125,10 @@ function mustLook(context: StrongContext, from: string, name: Asked['name']): vo
   })
 }
 
-/** What is passed on of what a peer asks. It is answered here if it must look again (`outdated`), or may not write that (undefined). */
+/**
+ * What is passed on of what a peer asks. It is answered here if it must look again (`outdated`), or may not write that
+ * (undefined).
+ */
 function permitted(
   context: StrongContext,
   changeFilter: ChangeFilter,

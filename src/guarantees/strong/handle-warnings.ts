@@ -1,8 +1,9 @@
 /**
- * Runs the functions that strong data is changed by. During development, warns when one reads a value of a weaker guarantee: the value may
- * be out of date, and another one when the function runs again.
+ * Runs the functions that strong data is changed by. During development, warns when one reads a value of a weaker
+ * guarantee: the value may be out of date, and another one when the function runs again.
  *
- * One warning per call site: the places in the code from the function to the read. So a retry does not warn again, nor do later calls.
+ * One warning per call site: the places in the code from the function to the read. So a retry does not warn again, nor
+ * do later calls.
  */
 import { show } from '../../core/base/error'
 import { type ReadReport, reporting } from '../../development/weaker-reads'
@@ -21,7 +22,10 @@ export function watched<Args extends readonly unknown[], R>(caller: string, f: (
   }
 }
 
-/** Bundlers replace the whole expression. Where there is neither `process` nor a bundler, nobody says that this is development. */
+/**
+ * Bundlers replace the whole expression. Where there is neither `process` nor a bundler, nobody says that this is
+ * development.
+ */
 function isProduction(): boolean {
   try {
     return process.env.NODE_ENV === 'production'
@@ -42,7 +46,8 @@ const marked = {
 
 function warnOnce(caller: string, field: string, guarantee: string): void {
   const lines = callSite()
-  // A function that calls itself is one call site, however deep it is. Built-in functions have no place, and optimized code omits them.
+  // A function that calls itself is one call site, however deep it is. Built-in functions have no place, and optimized
+  // code omits them.
   const places = lines.filter(line => /:\d+\)?$/.test(line))
   const site = places.length > 0 ? [...new Set(places)].join() : `${caller} ${field}`
   if (warned.has(site) || warned.size >= sitesMax) return
@@ -57,7 +62,10 @@ function warnOnce(caller: string, field: string, guarantee: string): void {
   )
 }
 
-/** The lines of the stack from a read to the function of the strong change, which is the last; none if it cannot be found. */
+/**
+ * The lines of the stack from a read to the function of the strong change, which is the last; none if it cannot be
+ * found.
+ */
 function callSite(): readonly string[] {
   const limit = Error as { stackTraceLimit?: number | undefined }
   const before = limit.stackTraceLimit

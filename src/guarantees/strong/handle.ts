@@ -128,8 +128,8 @@ export interface StrongRegisterHandle<V> extends LiveHandle<V> {
    */
   readonly read: (options?: AskOptions) => Promise<Outcome<V>>
   /**
-   * Reads from an engine's read replica. It is cheaper than `read` and may be stale, but is never older than what the session has
-   * seen.
+   * Reads from an engine's read replica. It is cheaper than `read` and may be stale, but is never older than what the
+   * session has seen.
    *
    * @throws InvariantError `argument` if the store has no engine with `copies`.
    *
@@ -395,8 +395,9 @@ async function readCopy(
 }
 
 /**
- * Changes registers. What `change` throws is thrown, and has changed nothing; but where an earlier run may have changed something, the
- * outcome says so. `resultIn` returns the result of the change that left some data, if the data tells it.
+ * Changes registers. What `change` throws is thrown, and has changed nothing; but where an earlier run may have changed
+ * something, the outcome says so. `resultIn` returns the result of the change that left some data, if the data tells
+ * it.
  */
 async function update(
   context: StoreContext,

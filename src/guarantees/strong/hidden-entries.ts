@@ -1,6 +1,6 @@
 /**
- * A `read` list may hide only some fields of a group. The peer can use the others until a hidden one has data, because a register
- * travels whole. Only its content shows that, also for fields of another schema version.
+ * A `read` list may hide only some fields of a group. The peer can use the others until a hidden one has data, because
+ * a register travels whole. Only its content shows that, also for fields of another schema version.
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -20,7 +20,10 @@ export function hiddenProblem({ partial }: NodeState, field: { name: string; lab
   return isHidden(partial.denied, field.name) ? `The server does not let this store read ${field.label}.` : undefined
 }
 
-/** Returns true if an ask repeats a change that is in the register. Its answer shows no data, and a denial would report it as failed. */
+/**
+ * Returns true if an ask repeats a change that is in the register. Its answer shows no data, and a denial would report
+ * it as failed.
+ */
 export function isRepeatedChange({ strong }: StrongContext, message: StrongMessage): boolean {
   if (!('ask' in message) || message.ask.kind !== 'accept') return false
   const { replica, number } = operationIdParts(message.name.operation)

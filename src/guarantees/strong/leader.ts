@@ -1,8 +1,8 @@
 /**
  * While an earlier member serves clients of a register, this member's own operations join that queue as a client's do.
  *
- * A client needs a whole round trip for its turn. Any change that another member proposes meanwhile voids the turn, so a busy member
- * would keep a slow client out for ever.
+ * A client needs a whole round trip for its turn. Any change that another member proposes meanwhile voids the turn, so
+ * a busy member would keep a slow client out for ever.
  */
 
 import { votersOf } from '../../node/members'
@@ -15,19 +15,25 @@ import { strongWith } from './state'
 export const slowTurnMsMax = 10_000
 
 /**
- * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon it has stopped when
- * nothing more comes. Members that all went on at once would void each other's rounds.
+ * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon
+ * it has stopped when nothing more comes. Members that all went on at once would void each other's rounds.
  */
 export const leadMs = (context: StrongContext): number => Math.max(600, 6 * majorityTripMs(context))
 export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * majorityTripMs(context))
 
-/** Returns true if a member has just run a round for its clients. Rounds give way to these only, and not to a member's own changes. */
+/**
+ * Returns true if a member has just run a round for its clients. Rounds give way to these only, and not to a member's
+ * own changes.
+ */
 export function isLeading(context: StrongContext, key: string, name: string): boolean {
   const other = context.strong.queues.get(key)?.other
   return other?.name === name && context.moment.monotonicMs - other.lastMs < leadMs(context)
 }
 
-/** Returns the leader of a register after another member's round for clients. A round of a later member shows that none leads. */
+/**
+ * Returns the leader of a register after another member's round for clients. A round of a later member shows that none
+ * leads.
+ */
 export function leaderAfterRound(context: StrongContext, key: string, from: string): ClientQueue['leader'] {
   const { members, self, strong, moment } = context
   const voters = votersOf(members)

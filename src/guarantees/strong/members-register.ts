@@ -23,7 +23,10 @@ export function changeOfMembers(
   }
 }
 
-/** Starts a joint epoch with the same members. The result has a fifth item if this change has started it, and not another one. */
+/**
+ * Starts a joint epoch with the same members. The result has a fifth item if this change has started it, and not
+ * another one.
+ */
 export function renewal(known: Members): CasChange<RegisterValue, unknown> {
   return value => {
     const current = membersFromJson(value?.members) ?? known
@@ -47,7 +50,10 @@ function nextOf(current: Members, work: Extract<StrongWork, { kind: 'members' | 
   return isSame ? current : jointMembers(current, next)
 }
 
-/** Whether one value of the register of members follows on another by the rules: through a joint epoch, to members that can decide. */
+/**
+ * Whether one value of the register of members follows on another by the rules: through a joint epoch, to members that
+ * can decide.
+ */
 export function isNextEpoch(
   known: Members,
   before: RegisterValue | undefined,
@@ -60,7 +66,10 @@ export function isNextEpoch(
   return next !== undefined && valuesEqual(jsonOf(next), jsonOf(decided))
 }
 
-/** What is said to be with the next members by a value of the register that ends a joint epoch; undefined for one that does not. */
+/**
+ * What is said to be with the next members by a value of the register that ends a joint epoch; undefined for one that
+ * does not.
+ */
 export function carriedBefore(
   { epoch, next }: Members,
   value: RegisterValue | undefined,
@@ -74,7 +83,10 @@ function jsonOf({ epoch, members, next, removed }: Members): readonly Json[] {
   return [epoch, members, next ?? null, removed]
 }
 
-/** The members in a register, as `changeOfMembers` puts them there; undefined for anything else, since it comes from others. */
+/**
+ * The members in a register, as `changeOfMembers` puts them there; undefined for anything else, since it comes from
+ * others.
+ */
 export function membersFromJson(json: unknown): Members | undefined {
   if (!Array.isArray(json)) return undefined
   const [epoch, members, next, removed] = json as readonly unknown[]

@@ -1,5 +1,6 @@
 /**
- * The messages of strong data as bytes. Those about maps and sets have no protocol number, so earlier releases skip them.
+ * The messages of strong data as bytes. Those about maps and sets have no protocol number, so earlier releases skip
+ * them.
  */
 
 import { holdsBytes, holdsDate } from '../../codec/json-bytes'
@@ -29,7 +30,10 @@ export const strongCodec: MessageCodec<StrongMessage> = {
   forEarlier: (message, isLate) => ((isLate ? holdsDate : holdsBytes)(stateIn(message)) ? undefined : message),
 }
 
-/** What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all releases read them. */
+/**
+ * What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all
+ * releases read them.
+ */
 function stateIn(message: StrongMessage): unknown {
   const of = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined
   const state: CasState<RegisterValue> | undefined = of && 'value' in of ? of.value : undefined

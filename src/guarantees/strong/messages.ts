@@ -25,10 +25,16 @@ export type StrongAnswer = AcceptorAnswer<CasState<RegisterValue>>
 export type StrongMessage =
   /** `holds` is set if it came as a `short prepare`. */
   | (StrongAskMessage<'ask'> & { readonly holds?: Holdings })
-  /** The receiver is to carry it out itself, as an acceptor that always knows what is agreed on. The ballot of a read is 0. */
+  /**
+   * The receiver is to carry it out itself, as an acceptor that always knows what is agreed on. The ballot of a read is
+   * 0.
+   */
   | StrongAskMessage<'proxy ask'>
   | { readonly to: 'strong'; readonly kind: 'answer'; readonly name: AskName; readonly answer: StrongAnswer }
-  /** The ask was not looked at and never will be. From a peer without a vote: it has accepted the offer of another member. */
+  /**
+   * The ask was not looked at and never will be. From a peer without a vote: it has accepted the offer of another
+   * member.
+   */
   | { readonly to: 'strong'; readonly kind: 'refusal'; readonly name: AskName }
   /** The sender gives no votes to the receiver. It takes a `proxy ask` instead. */
   | { readonly to: 'strong'; readonly kind: 'proxy offer'; readonly name: AskName }
@@ -53,7 +59,9 @@ interface AboutRegister<Kind> {
   readonly name: AskName
 }
 
-/** The state that was accepted under the ballot `base`, with a difference. Without a ballot, `diff` has the whole state. */
+/**
+ * The state that was accepted under the ballot `base`, with a difference. Without a ballot, `diff` has the whole state.
+ */
 interface ShortState {
   readonly base: Ballot
   readonly diff: StateDiff
@@ -79,7 +87,9 @@ export interface FieldUse {
   readonly layout: number
 }
 
-/** A client's read of some fields or rows, or its change on condition that they are as it has assumed (`row-client.ts`). */
+/**
+ * A client's read of some fields or rows, or its change on condition that they are as it has assumed (`row-client.ts`).
+ */
 export interface RowsAsk extends AboutRegister<'rows ask'> {
   readonly uses: readonly FieldUse[]
   readonly write: RowsWrite | undefined
@@ -108,7 +118,10 @@ export interface RowsAnswer extends AboutRegister<'rows answer'> {
         readonly partial: readonly string[]
         readonly canPatch: boolean
       }
-    /** `lost`: the register no longer tells whether the write was applied. `open`: it still may be. `failed`: it never will be. */
+    /**
+     * `lost`: the register no longer tells whether the write was applied. `open`: it still may be. `failed`: it never
+     * will be.
+     */
     | { readonly is: 'lost' | 'open' | 'failed'; readonly reason: string }
 }
 
@@ -144,8 +157,8 @@ type UntimedRequest =
   /** Reads all data of a register of strong data. */
   | { readonly kind: 'read'; readonly key: string; readonly otherwise?: Unreachable }
   /**
-   * Changes strong data of one register by a pure function, which may be called several times; one call counts. The result must be
-   * plain data: it is kept with the register, so that a retry is answered as the first attempt was.
+   * Changes strong data of one register by a pure function, which may be called several times; one call counts. The
+   * result must be plain data: it is kept with the register, so that a retry is answered as the first attempt was.
    */
   | { readonly kind: 'update'; readonly key: string; readonly change: RegisterChange; readonly otherwise?: Unreachable }
   | MembersRequest

@@ -1,5 +1,6 @@
 /**
- * Decides when a running strong operation asks again, whom it asks, and when it gives up. All times follow the measured round trips.
+ * Decides when a running strong operation asks again, whom it asks, and when it gives up. All times follow the measured
+ * round trips.
  *
  * Left out: the steps of the operation (`proposer.ts`).
  */
@@ -28,7 +29,10 @@ export function isPatient(work: StrongWork): boolean {
   return (work.kind === 'read' || work.kind === 'update') && work.otherwise === 'queue'
 }
 
-/** Returns the deadline of an operation's caller. The steps of a change of members share the latest one of their callers. */
+/**
+ * Returns the deadline of an operation's caller. The steps of a change of members share the latest one of their
+ * callers.
+ */
 function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
   if (work.kind !== 'transfer' && work.kind !== 'settle') return work as Timed
   const deadlinesMs = strong.move?.clients.map(client => (client.work as Timed).deadlineAtMs ?? 0) ?? []
@@ -78,7 +82,9 @@ export function heard({ moment }: StrongContext, run: RunningOperation): Running
     : { ...run, patience: { proxy, misses: 0, heardMs: moment.monotonicMs } }
 }
 
-/** Returns the operation after a wait in vain. It moves on to the next proxy, and skips those that are not connected. */
+/**
+ * Returns the operation after a wait in vain. It moves on to the next proxy, and skips those that are not connected.
+ */
 export function missed(context: StrongContext, run: RunningOperation): RunningOperation {
   const { proxies = [], patience } = run
   const at = proxies.indexOf(patience.proxy as string) + 1
@@ -102,7 +108,8 @@ function isRivalMidway({ strong }: StrongContext, { key, proxies, state }: Runni
 /**
  * Returns how much longer a refused member holds back; 0 if it may prepare again.
  *
- * A new ballot would void a rival's round, and on a slow link the two would do that to each other for ever. So the rival may finish first.
+ * A new ballot would void a rival's round, and on a slow link the two would do that to each other for ever. So the
+ * rival may finish first.
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)
@@ -110,13 +117,18 @@ export function holdBackMs(context: StrongContext, run: RunningOperation): numbe
   return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
 }
 
-/** Returns the operation before it receives a refusal. A first conflict is retried at once, unless a rival is midway. */
+/**
+ * Returns the operation before it receives a refusal. A first conflict is retried at once, unless a rival is midway.
+ */
 export function beforeRefusal(context: StrongContext, run: RunningOperation): RunningOperation {
   if (run.state.conflicts > 0 || holdBackMs(context, run) === 0) return run
   return { ...run, state: casStateWith(run.state, { conflicts: 1 }) }
 }
 
-/** Returns the back-off after a conflict. A rival that this member does not see is given a random part of two round trips. */
+/**
+ * Returns the back-off after a conflict. A rival that this member does not see is given a random part of two round
+ * trips.
+ */
 export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
   const isUnseen =
     proxies === undefined && context.strong.acceptors.get(key)?.promised.proposer === state.ballot.proposer
@@ -124,7 +136,9 @@ export function backOffMs(context: StrongContext, { key, proxies, state }: Runni
   return drawnMs + Math.floor((context.moment.random / 4_294_967_296) * 2 * majorityTripMs(context))
 }
 
-/** Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins. */
+/**
+ * Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins.
+ */
 export function outbidding({ strong }: StrongContext, run: RunningOperation): RunningOperation {
   const { key, proxies, state } = run
   if (proxies !== undefined) return run

@@ -1,7 +1,8 @@
 /**
  * Operations on strong data in the steps of a node: CASPaxos over the members, one register a key.
  *
- * Left out: votes (`acceptor.ts`), what members do for peers without a vote (`clients.ts`), and how they change (`guarantees/membership/part.ts`).
+ * Left out: votes (`acceptor.ts`), what members do for peers without a vote (`clients.ts`), and how they change
+ * (`guarantees/membership/part.ts`).
  */
 
 import { once } from '../../core/base/memo'
@@ -82,7 +83,10 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
   }
 })
 
-/** A client asks. One operation a key runs at a time; its client is answered when it is done, however often it asks meanwhile. */
+/**
+ * A client asks. One operation a key runs at a time; its client is answered when it is done, however often it asks
+ * meanwhile.
+ */
 export function requestStrong(
   context: StrongContext,
   { keys, operationsMax }: StrongSettings,
@@ -427,7 +431,10 @@ function offered(context: StrongContext, from: string, name: AskName): void {
   begin(context, { ...run, isRetry: run.isRetry || run.state.isSent })
 }
 
-/** A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has made it already. */
+/**
+ * A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has
+ * made it already.
+ */
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
   const { isSent, round, phase } = run.state
   take(context, run)
@@ -456,7 +463,9 @@ export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): vo
   else step(context, run, { kind: 'abort', ...context.moment }, reason)
 }
 
-/** The members are others now: promises of the old ones are void, and what runs is ended and goes on among the new ones. */
+/**
+ * The members are others now: promises of the old ones are void, and what runs is ended and goes on among the new ones.
+ */
 export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
   // Nobody answers one that was removed, so what waits there would wait for ever.

@@ -11,7 +11,10 @@ import { isReached } from '../membership/round-trips'
 import type { RegisterValue } from './register-value'
 import { type RunningOperation, type StrongContext, strongWith } from './state'
 
-/** The members that carry out the operations of this node, the one that did it last first; undefined for a node that proposes itself. */
+/**
+ * The members that carry out the operations of this node, the one that did it last first; undefined for a node that
+ * proposes itself.
+ */
 export function proxiesOf(context: StrongContext): readonly string[] | undefined {
   const { self, members } = context
   const { proxy } = context.strong
@@ -30,7 +33,10 @@ export function chooseProxy(context: StrongContext): void {
   if (first !== undefined && context.outbox.contacts.get(first)?.event.hasOutbox) setProxy(context, first)
 }
 
-/** Remembers which member carries out operations for this node. What acceptors have promised is nothing to a proxy, and the other way round. */
+/**
+ * Remembers which member carries out operations for this node. What acceptors have promised is nothing to a proxy, and
+ * the other way round.
+ */
 export function setProxy(context: StrongContext, proxy: string | undefined): void {
   const { strong } = context
   const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
@@ -42,8 +48,8 @@ export function setHint(context: StrongContext, key: string, hint: CasHint<Regis
 }
 
 /**
- * Remembers what the next change may build on without asking for a turn. Where others change the register too, that would be out of date,
- * so only its place is kept; a proxy needs no counter, so it stands there.
+ * Remembers what the next change may build on without asking for a turn. Where others change the register too, that
+ * would be out of date, so only its place is kept; a proxy needs no counter, so it stands there.
  */
 export function setServedHint(
   context: StrongContext,

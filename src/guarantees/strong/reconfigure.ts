@@ -1,8 +1,8 @@
 /**
  * Changes the members: old ones, joint epoch, all data transferred, new ones.
  *
- * The register of the members decides, so each epoch is decided once. Any member finishes a change that another has begun.
- * Left out: the rules of epochs (`quorum/systems/configuration.ts`).
+ * The register of the members decides, so each epoch is decided once. Any member finishes a change that another has
+ * begun. Left out: the rules of epochs (`quorum/systems/configuration.ts`).
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'
@@ -116,8 +116,8 @@ export function startMove(
 }
 
 /**
- * Whether a joint epoch is to end before something is carried over that this member has a part of: whoever carries out the change may
- * have another schema. Then this member does it, and does not hear the ask, which comes again.
+ * Whether a joint epoch is to end before something is carried over that this member has a part of: whoever carries out
+ * the change may have another schema. Then this member does it, and does not hear the ask, which comes again.
  *
  * What was acknowledged is at one of any majority of the old members, so it is not left behind.
  */

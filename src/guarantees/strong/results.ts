@@ -1,8 +1,9 @@
 /**
  * Limits the bytes that the results of past operations take in a register.
  *
- * A result that does not fit is replaced by its digest. Its row stays, so the operation is still applied only once. The caller
- * recognises its result by the digest (`result-recovery.ts`). A digest is plain data, so release 4cafbd4 reads and keeps it.
+ * A result that does not fit is replaced by its digest. Its row stays, so the operation is still applied only once. The
+ * caller recognises its result by the digest (`result-recovery.ts`). A digest is plain data, so release 4cafbd4 reads
+ * and keeps it.
  */
 import { checksum, uint32At } from '../../codec/checksum'
 import { sizeOfValue } from '../../codec/size-writer'
@@ -17,8 +18,8 @@ export interface Digest {
 }
 
 /**
- * How many writers a register with maps or sets remembers. Its clients do not wait for each other, so thousands can write between a
- * client's first attempt and its retry.
+ * How many writers a register with maps or sets remembers. Its clients do not wait for each other, so thousands can
+ * write between a client's first attempt and its retry.
  */
 export const writersMax = 4096
 /** How many writers any other register remembers. */
@@ -59,8 +60,8 @@ export function withinBytes(
 /**
  * Returns the rows to store beside a value.
  *
- * Release 4cafbd4 stores large results and cannot recover one from a digest. Such a result outlasts one more write, in case its
- * writer is still retrying, unless it is much larger than the value.
+ * Release 4cafbd4 stores large results and cannot recover one from a digest. Such a result outlasts one more write, in
+ * case its writer is still retrying, unless it is much larger than the value.
  */
 export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasRow[] {
   // Older rows have been trimmed before, and are too many to look at again.

@@ -1,8 +1,8 @@
 /**
  * Runs a client's recipe on the rows that it has, and turns that run into a conditional write.
  *
- * The rows are a guess: an earlier copy, the rows of the last change, or none. The member checks the guess, and answers a wrong one with
- * the right rows. So selling a free seat takes one round trip, and never loads the map.
+ * The rows are a guess: an earlier copy, the rows of the last change, or none. The member checks the guess, and answers
+ * a wrong one with the right rows. So selling a free seat takes one round trip, and never loads the map.
  */
 
 import { checkValue } from '../../codec/check-value'

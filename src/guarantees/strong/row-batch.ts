@@ -1,7 +1,8 @@
 /**
  * Applies the conditional writes of clients to a register, and finds the answer to each.
  *
- * A write is data, so a member can repeat it on whichever state its round finds. It conflicts only with changes of the rows that it used.
+ * A write is data, so a member can repeat it on whichever state its round finds. It conflicts only with changes of the
+ * rows that it used.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -153,7 +154,10 @@ function isCurrent(served: Served, use: FieldUse, data: RegisterValue, salt: num
   return use.digest === digestOfKeys(field, decoded(field, data, versionsKnownTo(served.context)), use.keys, salt)
 }
 
-/** Returns the data with a client's entries; undefined if a patch was made on rows from elsewhere. Throws for invalid entries. */
+/**
+ * Returns the data with a client's entries; undefined if a patch was made on rows from elsewhere. Throws for invalid
+ * entries.
+ */
 function written(
   served: Served,
   uses: readonly FieldUse[],

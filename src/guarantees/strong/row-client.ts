@@ -1,8 +1,9 @@
 /**
- * A client's operations on registers with maps or sets: it asks one member at a time, until that confirms a read or a write.
+ * A client's operations on registers with maps or sets: it asks one member at a time, until that confirms a read or a
+ * write.
  *
- * The operations of one register run in order. A write is `failed` only if each copy of it was answered. Members of release 0.1 do not
- * know these messages, so their clients take turns with whole values (`proposer.ts`).
+ * The operations of one register run in order. A write is `failed` only if each copy of it was answered. Members of
+ * release 0.1 do not know these messages, so their clients take turns with whole values (`proposer.ts`).
  */
 
 import type { OperationId } from '../../core/base/operation-id'
@@ -24,9 +25,14 @@ import type { RowCall, RowCopy, RowsOperation } from './row-state'
 import { isEarlierRelease } from './short-votes'
 import { type StrongContext, type StrongSettings, setRows } from './state'
 
-/** A register forgets its oldest writers, so a retry needs a recent place to be sure that the operation was not applied. */
+/**
+ * A register forgets its oldest writers, so a retry needs a recent place to be sure that the operation was not applied.
+ */
 const placeMs = 10_000
-/** The operation ends after this many conflicts, unless its caller has a deadline. Turns do not hold back the members' own changes. */
+/**
+ * The operation ends after this many conflicts, unless its caller has a deadline. Turns do not hold back the members'
+ * own changes.
+ */
 const answersMax = 100
 /** A connected member says twice a second that it is busy. */
 const busyMs = 1000

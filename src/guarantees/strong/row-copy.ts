@@ -1,5 +1,6 @@
 /**
- * What a client remembers of a register with maps or sets. It only saves transfers: no answer is ever given from it alone.
+ * What a client remembers of a register with maps or sets. It only saves transfers: no answer is ever given from it
+ * alone.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -56,7 +57,10 @@ export function answeredFields(
   return data
 }
 
-/** Compacts the logs of a copy. One that this client cannot compact is forgotten, so that the next read fetches a new snapshot. */
+/**
+ * Compacts the logs of a copy. One that this client cannot compact is forgotten, so that the next read fetches a new
+ * snapshot.
+ */
 export function shortCopy(
   fields: readonly TypedField[],
   data: RegisterValue,

@@ -1,8 +1,9 @@
 /**
  * A member's queue of clients that use maps and sets. All requests that arrive during a round share the next one.
  *
- * Clients do not wait for each other unless they compete for a row. A client that has lost twice gets a turn: others then leave its
- * rows alone until it has written. So a slow client is not starved, and many clients on one row do not all retry.
+ * Clients do not wait for each other unless they compete for a row. A client that has lost twice gets a turn: others
+ * then leave its rows alone until it has written. So a slow client is not starved, and many clients on one row do not
+ * all retry.
  */
 
 import { note, send, setTimer } from '../../node/effects'
@@ -197,7 +198,10 @@ function lookLater(context: StrongContext, key: string): void {
   setTimer(context, ['strong', 'rows', key], lookMs)
 }
 
-/** Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a majority. */
+/**
+ * Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a
+ * majority.
+ */
 function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
   setQueue(context, key, { isTimed: false })
   // Its clients ask another member.
@@ -217,7 +221,10 @@ function lookAtRows(context: StrongContext, settings: StrongSettings, key: strin
       send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
 }
 
-/** Forgets the waiting requests and turns of a client that has left. With `attempt`, it has only given up that operation. */
+/**
+ * Forgets the waiting requests and turns of a client that has left. With `attempt`, it has only given up that
+ * operation.
+ */
 function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
   for (const [key, { waiting, turns }] of context.strong.rows.queues) {
     const stays = ({ from, name }: RowRequest): boolean => from !== peer || (attempt ?? name.attempt) !== name.attempt

@@ -29,7 +29,10 @@ export interface RowQueue {
   readonly isTimed: boolean
 }
 
-/** `rows`: only the used keys count. `whole`: every change of the field conflicts. `plain`: the member takes no patch either. */
+/**
+ * `rows`: only the used keys count. `whole`: every change of the field conflicts. `plain`: the member takes no patch
+ * either.
+ */
 export type Scope = 'rows' | 'whole' | 'plain'
 
 export type RowsOperation = Exclude<StrongRequest, { readonly kind: 'members' }> & { readonly rows: RowsRequest }

@@ -1,8 +1,9 @@
 /**
- * Shortens the messages between members whose register holds a log, and completes them on arrival. CASPaxos sees whole states only.
+ * Shortens the messages between members whose register holds a log, and completes them on arrival. CASPaxos sees whole
+ * states only.
  *
- * An accept names the ballot whose state it extends. A member with another state answers `lacks`, and receives what follows the
- * versions of its logs. Peers of earlier releases receive whole states without logs.
+ * An accept names the ballot whose state it extends. A member with another state answers `lacks`, and receives what
+ * follows the versions of its logs. Peers of earlier releases receive whole states without logs.
  */
 
 import { sameBytes } from '../../codec/byte-values'
@@ -173,8 +174,8 @@ function completeState(
 }
 
 /**
- * Sends this member's latest accept to a member that could not apply one. That includes a round that has ended without that member,
- * or it would lack every later state, too.
+ * Sends this member's latest accept to a member that could not apply one. That includes a round that has ended without
+ * that member, or it would lack every later state, too.
  */
 function catchUp(context: StrongContext, to: string, { key, name: asked, ballot: lacked, ids }: Of<'lacks'>): void {
   const { running, hints, rows } = context.strong
@@ -197,8 +198,8 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
 }
 
 /**
- * Replaces the logs in a whole state by this member's own, where they are equal. Otherwise a client or an earlier release would seem
- * to change a field by sending it back.
+ * Replaces the logs in a whole state by this member's own, where they are equal. Otherwise a client or an earlier
+ * release would seem to change a field by sending it back.
  */
 function withKnownLogs(
   context: StrongContext,

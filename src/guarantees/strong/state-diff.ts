@@ -1,5 +1,6 @@
 /**
- * The difference between two states of a register, as members send and save it. It does not grow with a map or with the writers.
+ * The difference between two states of a register, as members send and save it. It does not grow with a map or with the
+ * writers.
  */
 
 import { recordOf, valuesEqual } from '../../codec/value'

@@ -54,7 +54,10 @@ export interface StrongState {
   readonly waiting: readonly WaitingOperation[]
   /** What the last operation of a key left for the next. */
   readonly hints: OrderedMap<CasHint<RegisterValue>>
-  /** A member that carries out what this node does to strong data, which has no vote; undefined until one has offered it. */
+  /**
+   * A member that carries out what this node does to strong data, which has no vote; undefined until one has offered
+   * it.
+   */
   readonly proxy: string | undefined
   /** A change of members that this node carries out. */
   readonly move: Move | undefined
@@ -115,8 +118,12 @@ export interface Relay {
 
 /** Strong data with some parts changed. Written out, since a spread takes ten times as long. */
 export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
-  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } = strong // biome-ignore format: one line
-  return Object.assign({ acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows }, parts) // biome-ignore format: one line
+  const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } =
+    strong
+  return Object.assign(
+    { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows },
+    parts,
+  )
 }
 
 /** What is done to a register: for a client, or as a part of a change of members. */
@@ -133,7 +140,9 @@ export type StrongWork =
   /** Ends this joint epoch, for which this was carried over, and no later one. */
   | { readonly kind: 'settle'; readonly epoch: number; readonly carried: readonly string[] }
 
-/** One round for many: the state that they have made of the one before, and those who want to know what is agreed on. */
+/**
+ * One round for many: the state that they have made of the one before, and those who want to know what is agreed on.
+ */
 export interface RoundWork {
   readonly kind: 'round'
   /** The state that `next` was made of. Without them the round only looks. */
@@ -158,7 +167,10 @@ export interface QueuedClient {
   readonly name: AskName
   /** Whether there is no change of it that would be in the register. */
   readonly isRead: boolean
-  /** Whether its program asks all members at once, and needs a majority of them: then these cannot lead one after another. */
+  /**
+   * Whether its program asks all members at once, and needs a majority of them: then these cannot lead one after
+   * another.
+   */
   readonly asksAll: boolean
   /** When it came, or has got its turn. */
   readonly sinceMs: number
@@ -185,7 +197,10 @@ export interface ClientQueue {
   readonly holder: QueuedClient | undefined
   /** Whose turn it was when the timer ran out last. */
   readonly seen: QueuedClient | undefined
-  /** What the next round begins with, and what `made` has made of it: the state that the next change builds on. Undefined until a round has looked. */
+  /**
+   * What the next round begins with, and what `made` has made of it: the state that the next change builds on.
+   * Undefined until a round has looked.
+   */
   readonly base: CasState<RegisterValue> | undefined
   readonly newest: CasState<RegisterValue> | undefined
   /** Those whose changes are for the next round. */

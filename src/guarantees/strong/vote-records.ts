@@ -1,8 +1,8 @@
 /**
  * The records of one register: a whole one, and the differences since then. So a vote writes only what it has changed.
  *
- * The whole record is written again when the differences outgrow it. The first difference has the number 1. Number 0 holds ballots that
- * are newer than the last difference, so that reads add no records.
+ * The whole record is written again when the differences outgrow it. The first difference has the number 1. Number 0
+ * holds ballots that are newer than the last difference, so that reads add no records.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -133,7 +133,9 @@ export function withoutDiffs(prefix: string, key: string, { top }: SavedRegister
 const isEmpty = ({ value = {}, removed, rows }: StateDiff): boolean =>
   Object.keys(value).length + removed.length + rows.length === 0
 
-/** Returns the writes that replace one saved state of a register by the next, in the order in which they must be made. */
+/**
+ * Returns the writes that replace one saved state of a register by the next, in the order in which they must be made.
+ */
 export function writeRegister(
   prefix: string,
   key: string,

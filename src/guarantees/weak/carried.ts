@@ -1,7 +1,9 @@
 /**
- * Weak fields that the own schema lacks. They are kept and forwarded like declared ones, and forgotten with their last slot.
+ * Weak fields that the own schema lacks. They are kept and forwarded like declared ones, and forgotten with their last
+ * slot.
  *
- * A message to a peer that lacks a field includes the field's timing. In the state, carried fields follow the declared ones.
+ * A message to a peer that lacks a field includes the field's timing. In the state, carried fields follow the declared
+ * ones.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
@@ -14,7 +16,10 @@ const fieldsMax = 64
 /** For all carried fields together. */
 const slotsMax = 4096
 const expireMsMax = 3_600_000
-/** Release 4cafbd4 sends no timing. Its values are forwarded at once and never withdrawn; readers expire them by their age. */
+/**
+ * Release 4cafbd4 sends no timing. Its values are forwarded at once and never withdrawn; readers expire them by their
+ * age.
+ */
 const assumed = { expireMs: 60_000, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }
 
 /** Returns how long a mere repetition may wait, so that it is forwarded together with others. */
@@ -22,7 +27,10 @@ export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 
   return repeatDelayMs
 }
 
-/** Returns the state with a carried field; undefined if there are too many. Of two timings, whatever delivers more is used. */
+/**
+ * Returns the state with a carried field; undefined if there are too many. Of two timings, whatever delivers more is
+ * used.
+ */
 export function withCarried(state: WeakState, name: string, sent: FieldTiming | undefined): WeakState | undefined {
   const { fields, data } = state
   const at = fields.findIndex(field => field.name === name)

@@ -1,7 +1,8 @@
 /**
  * The messages of weak data, and their bytes. Slots are also encoded alone, for caches.
  *
- * A message belongs to one start of its sender and one of its receiver; any other is dropped. Of reordered ones the latest counts.
+ * A message belongs to one start of its sender and one of its receiver; any other is dropped. Of reordered ones the
+ * latest counts.
  */
 
 import { stampMax } from '../../clocks/hlc'

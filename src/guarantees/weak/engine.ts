@@ -1,9 +1,11 @@
 /**
- * Weak data over a cache, beside the peers or in their place: one value for each datum, in which every store has its slot.
+ * Weak data over a cache, beside the peers or in their place: one value for each datum, in which every store has its
+ * slot.
  *
  * Best effort, as weak data are: an update may be lost, and the next one says it again.
  *
- * No clocks are compared. A reader notes the age of each slot by its own clock, and the next writer stores the ages as they are by then.
+ * No clocks are compared. A reader notes the age of each slot by its own clock, and the next writer stores the ages as
+ * they are by then.
  */
 
 import { InvariantError } from '../../core/base/error'
@@ -42,7 +44,9 @@ export interface EngineWeakParts {
 
 /** How long the cache may take; it is only the next update that waits for it. */
 const deadline = { deadlineMs: 1_000 }
-/** How often it is looked at where it does not tell by itself: ten times before something expires, within these bounds. */
+/**
+ * How often it is looked at where it does not tell by itself: ten times before something expires, within these bounds.
+ */
 const lookMs = { least: 50, most: 1_000 }
 
 interface Datum extends WeakTimes {
@@ -86,7 +90,12 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
   async function write(datum: Datum): Promise<void> {
     datum.isWriting = true
     datum.writtenMs = clock.monotonicMs()
-    await engine.update(datum.key, before => datum.slots.write(before, ownOf(datum), clock.monotonicMs()), 2 * datum.expireMs, deadline) // biome-ignore format: one line
+    await engine.update(
+      datum.key,
+      before => datum.slots.write(before, ownOf(datum), clock.monotonicMs()),
+      2 * datum.expireMs,
+      deadline,
+    )
     datum.isWriting = false
   }
 
@@ -151,7 +160,10 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
 interface EngineSlots {
   /** What a value says now; nothing of what is no value of this datum. */
   readonly read: (value: Uint8Array | undefined, nowMs: number) => readonly SaidSlot[]
-  /** The next value: what was there with what this store says, without what is too old, the youngest when there is not room for all. */
+  /**
+   * The next value: what was there with what this store says, without what is too old, the youngest when there is not
+   * room for all.
+   */
   readonly write: (before: Uint8Array | undefined, own: readonly SaidSlot[], nowMs: number) => Uint8Array
 }
 

@@ -227,7 +227,9 @@ function isSame(a: readonly ShownSlot[], b: readonly ShownSlot[]): boolean {
   )
 }
 
-/** Applies a migration. Values that stay equal keep their reference, and those that cannot be converted are left out. */
+/**
+ * Applies a migration. Values that stay equal keep their reference, and those that cannot be converted are left out.
+ */
 function converted(
   slots: readonly ShownSlot[],
   before: readonly ShownSlot[],

@@ -1,8 +1,10 @@
 /**
- * Writers whose connection ended without a goodbye: a tab that crashed, a worker that was terminated, a network that dropped.
+ * Writers whose connection ended without a goodbye: a tab that crashed, a worker that was terminated, a network that
+ * dropped.
  *
- * They have a few seconds to say again what they said, in which nothing changes for others. After that it is taken back in their
- * name. Left out: writers that were never connected here. What they said expires, or the peer that lost them takes it back.
+ * They have a few seconds to say again what they said, in which nothing changes for others. After that it is taken back
+ * in their name. Left out: writers that were never connected here. What they said expires, or the peer that lost them
+ * takes it back.
  */
 
 import { champEach, champGet, champSet } from '../../core/collections/champ'
@@ -10,7 +12,10 @@ import { sendBy } from './send'
 import type { WeakContext } from './state'
 import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, weakWith } from './state'
 
-/** How long a writer may take to reconnect: a client tries again after a quarter of a second, then after half a second, one, two. */
+/**
+ * How long a writer may take to reconnect: a client tries again after a quarter of a second, then after half a second,
+ * one, two.
+ */
 export const reconnectMs = 5000
 /** A writer that is still there finds its own beat overtaken by so much, and says its content again. */
 const overtakeBeats = 0x100000
@@ -29,7 +34,10 @@ export function loseWriter(context: WeakContext, writer: string): void {
   })
 }
 
-/** A writer says itself what is known here: it is there, and is missed here when its connection ends, whoever passed it on before. */
+/**
+ * A writer says itself what is known here: it is there, and is missed here when its connection ends, whoever passed it
+ * on before.
+ */
 export function hearItself(
   context: WeakContext,
   at: number,
@@ -56,8 +64,8 @@ export function foundBy(context: WeakContext, peer: string): void {
 }
 
 /**
- * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others still show it would
- * prove nothing: two peers that have both lost a writer may tell each other of it.
+ * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others
+ * still show it would prove nothing: two peers that have both lost a writer may tell each other of it.
  */
 export function showItself(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment

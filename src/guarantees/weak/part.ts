@@ -1,5 +1,6 @@
 /**
- * Weak data of a node: a slot for each writer's name and datum, told to whoever is there, forgotten when it is not heard again.
+ * Weak data of a node: a slot for each writer's name and datum, told to whoever is there, forgotten when it is not
+ * heard again.
  *
  * Best effort: no dots, no disk, no acknowledgement. Left out: what is shown of the slots (`state.ts`).
  */

@@ -20,7 +20,8 @@ const aheadMsMax = 315_360_000_000
 /**
  * Says something, or takes it back: later than all that is known of the datum, and than `heard`.
  *
- * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that only goes up.
+ * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that
+ * only goes up.
  */
 export function say(context: WeakContext, at: number, content: Json | undefined, heard = 0): void {
   const { monotonicMs: nowMs, random } = context.moment

@@ -1,9 +1,9 @@
 /**
  * What peers say of weak data: taken in when it is later than what is known, and passed on.
  *
- * Two things are said back. Who tells something old is told what is later; so a writer whose clock was set back learns that it must
- * say more. And who passes on what is heard here from the writer itself is told that it need not: what a connected writer says is
- * taken from that writer alone.
+ * Two things are said back. Who tells something old is told what is later; so a writer whose clock was set back learns
+ * that it must say more. And who passes on what is heard here from the writer itself is told that it need not: what a
+ * connected writer says is taken from that writer alone.
  */
 
 import { valuesEqual } from '../../codec/value'
@@ -17,7 +17,17 @@ import { hearItself, urgentBeats } from './lost-writers'
 import { isTooFar, say, timeOf } from './publish'
 import { liveNews, newsFor, saidOf, sendBy, wake, write } from './send'
 import type { WeakContext } from './state'
-import { datumWith, isLater, peerWith, slotWith, type WeakDatum, type WeakPeer, type WeakSlot, type WeakTimes, weakWith } from './state' // biome-ignore format: one line
+import {
+  datumWith,
+  isLater,
+  peerWith,
+  slotWith,
+  type WeakDatum,
+  type WeakPeer,
+  type WeakSlot,
+  type WeakTimes,
+  weakWith,
+} from './state'
 
 /** Of how many writers a peer may say that it hears them itself. */
 const sparedMax = 10_000
@@ -59,7 +69,8 @@ export function receiveWeak(
   )
   if (need.length > 0) {
     const { monotonicMs: nowMs } = context.moment
-    // What comes from the peer itself, or from a writer that was lost here, too, would not show that the writer is still there.
+    // What comes from the peer itself, or from a writer that was lost here, too, would not show that the writer is
+    // still there.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
       ![writer, slot.from].includes(from) && need.includes(writer) && slot.lostMs === undefined
     back.news.push(...liveNews(context, nowMs, isNeeded))

@@ -1,8 +1,8 @@
 /**
  * Who is told what of weak data, and when: all news of a moment in one message to each peer that may lack it.
  *
- * What a writer says goes to all of its peers at once, and each of them passes it on to those that do not hear the writer
- * themselves. Who does says so when it is told in vain, so where everybody hears everybody nothing is passed on.
+ * What a writer says goes to all of its peers at once, and each of them passes it on to those that do not hear the
+ * writer themselves. Who does says so when it is told in vain, so where everybody hears everybody nothing is passed on.
  */
 
 import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
@@ -13,7 +13,7 @@ import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { timingsFor } from './carried'
 import type { SaidSlot, WeakMessage, WeakNews } from './codec'
 import type { WeakContext, WithWeak } from './state'
-import { never, type WeakDatum, type WeakPeer, type WeakSlot, weakWith } from './state' // biome-ignore format: one line
+import { never, type WeakDatum, type WeakPeer, type WeakSlot, weakWith } from './state'
 
 /** How many slots are in a message at most. */
 const portionMax = 1000
@@ -37,8 +37,8 @@ export function saidOf(writer: string, slot: WeakSlot, expireMs: number, nowMs: 
 type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 /**
- * All that is live now, or the part that is wanted: what a new peer is told, and what may be kept elsewhere for those who come
- * later. Who has left is in it, so that nobody goes on showing it.
+ * All that is live now, or the part that is wanted: what a new peer is told, and what may be kept elsewhere for those
+ * who come later. Who has left is in it, so that nobody goes on showing it.
  */
 export function liveNews(
   { self, weak }: OfNode,

@@ -1,7 +1,8 @@
 /**
  * What a node remembers of weak data: a slot for each writer and datum, and what each peer hears by itself.
  *
- * Nothing of it is written to disk, and nothing of it stays: a slot is forgotten after twice the time for which it is shown.
+ * Nothing of it is written to disk, and nothing of it stays: a slot is forgotten after twice the time for which it is
+ * shown.
  */
 
 import type { Json } from '../../codec/value'
@@ -42,11 +43,15 @@ export interface SaidOrder {
 export interface WeakSlot extends SaidOrder {
   /** Undefined when the writer has left, or when it has expired: what is left then keeps late copies out. */
   readonly content: Json | undefined
-  /** Until when it is shown, by our monotonic clock, sleep counted. What this node repeats itself does not expire here. */
+  /**
+   * Until when it is shown, by our monotonic clock, sleep counted. What this node repeats itself does not expire here.
+   */
   readonly untilMs: number
   /** Who told it; the node itself for what it has said in this life. */
   readonly from: string
-  /** When it is taken back in the name of its writer, to whom the connection has ended; it must be heard again before. */
+  /**
+   * When it is taken back in the name of its writer, to whom the connection has ended; it must be heard again before.
+   */
   readonly lostMs?: number
 }
 
@@ -203,7 +208,9 @@ export interface Shown {
   readonly untilMs: number
 }
 
-/** What a field shows at the reader's time, so that a late timer shows nothing for too long. O(n log n) for n writers. */
+/**
+ * What a field shows at the reader's time, so that a late timer shows nothing for too long. O(n log n) for n writers.
+ */
 export function shownOf(datum: WeakDatum, nowMs: number): Shown {
   const slots: ShownSlot[] = []
   let first = never

@@ -13,8 +13,8 @@ export interface FinalSeen {
 /** Options of {@link checkAcknowledged}. */
 export interface AcknowledgedOptions {
   /**
-   * Also require each read (an operation with `seen` and no `dot`) to include every write to its key that was acknowledged before
-   * its call. Default: false.
+   * Also require each read (an operation with `seen` and no `dot`) to include every write to its key that was
+   * acknowledged before its call. Default: false.
    */
   readonly inReads?: boolean
 }
@@ -23,8 +23,8 @@ export interface AcknowledgedOptions {
 /**
  * Checks that every replica has seen every acknowledged write (an `ok` operation with a `dot`) at the end of a run.
  *
- * Do not list permanently removed replicas in `seenAtEnd`. The anomalies are `acknowledged update lost` and `acknowledged update not
- * read`.
+ * Do not list permanently removed replicas in `seenAtEnd`. The anomalies are `acknowledged update lost` and
+ * `acknowledged update not read`.
  *
  * @throws InvariantError `argument` if the history is malformed or has no dots.
  *

@@ -13,22 +13,23 @@ import type { Verdict, Violation } from './verdict'
 import { byCall, byProcess, wellFormed } from './well-formed'
 
 /**
- * Returns the expected result of a read from the writes to its key that it had seen, sorted by call time. The `seen` and `dot` of
- * the writes show which are concurrent.
+ * Returns the expected result of a read from the writes to its key that it had seen, sorted by call time. The `seen`
+ * and `dot` of the writes show which are concurrent.
  */
 export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
 
-// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017; here the history supplies the causal order, so
-// there is no search. O(n · r · w) for r replicas and w writes of one key, plus `value`; without it O(n · r · (r + log n)).
-// An operation with a `dot` is a write, even if its outcome is unknown. Failed operations are ignored. A
-// dot that no operation has is not a violation, because an unknown write may have used it. For the same reason a read's value is not
-// checked if an unknown write to its key without a dot was called before the read returned.
+// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017; here the history supplies the causal
+// order, so there is no search. O(n · r · w) for r replicas and w writes of one key, plus `value`; without it O(n · r ·
+// (r + log n)). An operation with a `dot` is a write, even if its outcome is unknown. Failed operations are ignored. A
+// dot that no operation has is not a violation, because an unknown write may have used it. For the same reason a read's
+// value is not checked if an unknown write to its key without a dot was called before the read returned.
 /**
- * Checks causal consistency for any data type, from the `dot` and `seen` of each operation. With `value`, also compares the result
- * of each read as JSON.
+ * Checks causal consistency for any data type, from the `dot` and `seen` of each operation. With `value`, also compares
+ * the result of each read as JSON.
  *
- * Record a write that uses several dots with its last dot. The anomalies are `dot taken twice`, `write before itself`, `lost own
- * write`, `went back` (a process no longer sees a write), `gap` (a write is visible without its causes) and `wrong value`.
+ * Record a write that uses several dots with its last dot. The anomalies are `dot taken twice`, `write before itself`,
+ * `lost own write`, `went back` (a process no longer sees a write), `gap` (a write is visible without its causes) and
+ * `wrong value`.
  *
  * @throws InvariantError `argument` if the history is malformed or lacks `dot` and `seen`.
  *

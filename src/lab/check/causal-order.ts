@@ -1,9 +1,9 @@
 /**
- * Causal order (CO): what an operation may have known of. The least transitive relation over the order of each process and
- * from each write to the reads of its value.
+ * Causal order (CO): what an operation may have known of. The least transitive relation over the order of each process
+ * and from each write to the reads of its value.
  *
- * Kept as vectors: for each operation, how many of the first operations of each process come before it. That says all, as a
- * process has known whatever it knew. n · p numbers for n operations of p processes.
+ * Kept as vectors: for each operation, how many of the first operations of each process come before it. That says all,
+ * as a process has known whatever it knew. n · p numbers for n operations of p processes.
  */
 import { entryOf, type RegisterNode, type Registers } from './causal-registers'
 
@@ -76,7 +76,10 @@ export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: R
   return writes[low - 1]
 }
 
-/** Each operation after those that come before it, by causal order and `edges`; what hangs on a cycle is left out. O(n + e). */
+/**
+ * Each operation after those that come before it, by causal order and `edges`; what hangs on a cycle is left out. O(n +
+ * e).
+ */
 export function sortedBy(registers: Registers, edges: readonly Edge[]): readonly RegisterNode[] {
   const { nodes, chains } = registers
   const after = new Map<RegisterNode, RegisterNode[]>()

@@ -162,8 +162,8 @@ export interface PathStep {
 }
 
 /**
- * A shortest way from one operation to another, or back to itself: in program order, from a write to a read of it, and along
- * `edges`. The caller knows that there is one. O(n + e).
+ * A shortest way from one operation to another, or back to itself: in program order, from a write to a read of it, and
+ * along `edges`. The caller knows that there is one. O(n + e).
  */
 function pathOf(
   registers: Registers,

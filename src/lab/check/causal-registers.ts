@@ -1,8 +1,8 @@
 /**
  * A history of registers as causal checkers see it: who did what after what, and which write each read is of.
  *
- * Times do not count here, but for the order within a process. Left out of it is what certainly or possibly did nothing:
- * failed operations, reads without an answer, and unknown writes that nobody read.
+ * Times do not count here, but for the order within a process. Left out of it is what certainly or possibly did
+ * nothing: failed operations, reads without an answer, and unknown writes that nobody read.
  */
 
 import { jsonText } from '../../codec/byte-values'
@@ -45,8 +45,8 @@ export function valueName(key: string, value: unknown): string {
 /**
  * Reads the history; `initial` is what a register holds before it is written. O(n log n).
  *
- * @throws InvariantError `argument` when it is no history, has operations other than `read` and `write`, or a value is written
- *   twice to one key or is the initial one.
+ * @throws InvariantError `argument` when it is no history, has operations other than `read` and `write`, or a value is
+ * written twice to one key or is the initial one.
  */
 export function registersOf(history: History, initial: unknown): Registers {
   wellFormed(history)

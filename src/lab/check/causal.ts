@@ -51,28 +51,32 @@ export interface CausalOptions {
 /** The causal levels that a history satisfies, and the anomalies found. */
 export interface CausalReport {
   readonly holds: readonly CausalLevel[]
-  /** The anomalies found. Implied ones are omitted: those of CM and CCv if CC fails, and all but `ThinAirRead` next to `CyclicCO`. */
+  /**
+   * The anomalies found. Implied ones are omitted: those of CM and CCv if CC fails, and all but `ThinAirRead` next to
+   * `CyclicCO`.
+   */
   readonly patterns: readonly CausalPattern[]
 }
 
 const guarantees = { CC: 'causal consistency', CM: 'causal memory', CCv: 'causal convergence' } as const
 
-/** Larger illegal parts are not looked through for operations to leave out, which takes as many checks as operations. */
+/**
+ * Larger illegal parts are not looked through for operations to leave out, which takes as many checks as operations.
+ */
 const shrinkMax = 300
 
-// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, section 5. We keep causal order as vectors
-// instead of matrices, and check causal memory only at the last operation of each process. Causal order is the transitive closure of
-// program order (by call time) and reads-from.
-// Reading a failed write is a `ThinAirRead`. An unknown write counts if it was read. Unanswered reads are ignored. Values are
-// compared as JSON.
+// Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, section 5. We keep causal order as
+// vectors instead of matrices, and check causal memory only at the last operation of each process. Causal order is the
+// transitive closure of program order (by call time) and reads-from. Reading a failed write is a `ThinAirRead`. An
+// unknown write counts if it was read. Unanswered reads are ignored. Values are compared as JSON.
 /**
  * Checks `read` and `write` operations on registers for causal consistency, causal memory or causal convergence.
  *
- * Each process is a session, and all keys are checked together. `anomaly` is a {@link CausalPattern}. For n operations and p
- * processes, `CC` and `CCv` take O(n · p) time and space. `CM` is usually close to that, and O(n² · p²) at worst.
+ * Each process is a session, and all keys are checked together. `anomaly` is a {@link CausalPattern}. For n operations
+ * and p processes, `CC` and `CCv` take O(n · p) time and space. `CM` is usually close to that, and O(n² · p²) at worst.
  *
- * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial value to a
- * key.
+ * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial
+ * value to a key.
  *
  * @example
  * ```ts
@@ -113,7 +117,8 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
 }
 
 /**
- * Reports which of the three causal levels a history satisfies. Costs and throws like three calls of {@link checkCausal}.
+ * Reports which of the three causal levels a history satisfies. Costs and throws like three calls of
+ * {@link checkCausal}.
  *
  * @example
  * ```ts
@@ -172,11 +177,12 @@ function without(part: History, operation: Operation): History {
   return part.filter(other => other !== operation && !isRead(other))
 }
 
-// What causal memory asks for besides causal consistency: that each process sees all writes in one order of its own (HB).
+// What causal memory asks for besides causal consistency: that each process sees all writes in one order of its own
+// (HB).
 //
-// The order that a process must have is the causal order of what it knows of, and whatever its reads force: a write that it
-// knew of when it read another one of the same key comes before that one. Forced orders force others, until nothing is new.
-// The last operation of a process knows of most, so that it alone is looked at.
+// The order that a process must have is the causal order of what it knows of, and whatever its reads force: a write
+// that it knew of when it read another one of the same key comes before that one. Forced orders force others, until
+// nothing is new. The last operation of a process knows of most, so that it alone is looked at.
 
 /** Which of the two patterns occur, each with its first place. */
 export interface MemoryPatterns {
@@ -184,7 +190,10 @@ export interface MemoryPatterns {
   readonly CyclicHB?: Occurrence
 }
 
-/** The patterns in the orders of all processes. O(reads · p · log n), and p for each time that a forced order says more of an operation. */
+/**
+ * The patterns in the orders of all processes. O(reads · p · log n), and p for each time that a forced order says more
+ * of an operation.
+ */
 function memoryPatterns(registers: Registers, order: CausalOrder): MemoryPatterns {
   let found: MemoryPatterns = {}
   for (const chain of registers.chains) found = { ...patternsFor(registers, order, chain), ...found }
@@ -201,7 +210,9 @@ function patternsFor(registers: Registers, order: CausalOrder, chain: readonly R
   }
 }
 
-/** What the reads of one process force: edges between writes, a write before itself, a write before a read of nothing. */
+/**
+ * What the reads of one process force: edges between writes, a write before itself, a write before a read of nothing.
+ */
 function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly RegisterNode[]) {
   const rows = rowsOver(order)
   const last = chain[chain.length - 1] as RegisterNode

@@ -38,8 +38,8 @@ export interface Clustered {
 /**
  * The clusters of each key. O(n log n).
  *
- * @throws InvariantError `argument` when it is no history of registers, or two writes of a key that may have happened have
- *   the same value, or one has the initial value.
+ * @throws InvariantError `argument` when it is no history of registers, or two writes of a key that may have happened
+ * have the same value, or one has the initial value.
  */
 export function clustersByKey(history: History, { initial = null }: RegisterOptions): readonly Clustered[] {
   return registerParts(history).map(part => clustered(part, initial))

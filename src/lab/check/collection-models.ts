@@ -8,7 +8,8 @@ import { valueText } from './value-text'
 
 // The state is the elements, sorted by canonical JSON. A step is O(n log n).
 /**
- * Creates the model of a set: `add` and `remove` have an element as input, and `read` returns each element once, in any order.
+ * Creates the model of a set: `add` and `remove` have an element as input, and `read` returns each element once, in any
+ * order.
  *
  * `add` and `remove` may return a boolean: true if the set changed.
  *
@@ -46,10 +47,11 @@ export function setModel(): Model<readonly unknown[]> {
   }
 }
 
-// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step is O(n).
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step
+// is O(n).
 /**
- * Creates the model of a FIFO queue: `enqueue` has a value as input, and `dequeue` returns the oldest value, or null if the queue is
- * empty.
+ * Creates the model of a FIFO queue: `enqueue` has a value as input, and `dequeue` returns the oldest value, or null if
+ * the queue is empty.
  *
  * @example
  * ```ts
@@ -84,8 +86,8 @@ export function queueModel(): Model<readonly unknown[]> {
   }
 }
 
-// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020), section 3, but with single
-// operations instead of transactions. A step is O(n).
+// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020), section 3,
+// but with single operations instead of transactions. A step is O(n).
 /**
  * Creates the model of an append-only list: `append` has a value as input, and `read` returns the whole list.
  *
@@ -123,8 +125,8 @@ function ascending(elements: readonly unknown[]): readonly unknown[] {
 }
 
 /**
- * What is read is there because it was added: without that, and without all that read it, the other reads show what they
- * showed.
+ * What is read is there because it was added: without that, and without all that read it, the other reads show what
+ * they showed.
  */
 function elementsOf(operation: Operation): readonly string[] {
   if (operation.name !== 'read') return [valueText(inputOf(operation))]

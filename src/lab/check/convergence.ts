@@ -12,8 +12,8 @@ import type { Verdict } from './verdict'
 export interface Observation {
   readonly replica: string
   /**
-   * The dots that the replica has seen: a version vector, or a string that is equal only for equal dots. If states are compacted up
-   * to a horizon, include the horizon in the string.
+   * The dots that the replica has seen: a version vector, or a string that is equal only for equal dots. If states are
+   * compacted up to a horizon, include the horizon in the string.
    */
   readonly seen: Readonly<Record<string, number>> | string
   /** The state in canonical encoding. */
@@ -22,13 +22,15 @@ export interface Observation {
   readonly at: number
 }
 
-// Shapiro et al., "Conflict-Free Replicated Data Types" (SSS 2011), section 2.2: strong convergence. We compare bytes instead of
-// query results, to find a difference before it is read. O(n log n + n·w) for n observations and w replicas in a vector.
+// Shapiro et al., "Conflict-Free Replicated Data Types" (SSS 2011), section 2.2: strong convergence. We compare bytes
+// instead of query results, to find a difference before it is read. O(n log n + n·w) for n observations and w replicas
+// in a vector.
 /**
- * Checks that replicas that have seen the same dots have equal bytes, and that the version vector of a replica never shrinks.
+ * Checks that replicas that have seen the same dots have equal bytes, and that the version vector of a replica never
+ * shrinks.
  *
- * A replica that loses its state must use a new id. A violation is `same dots, other bytes` or `seen shrank`, and lists two
- * observations as `observe` operations.
+ * A replica that loses its state must use a new id. A violation is `same dots, other bytes` or `seen shrank`, and lists
+ * two observations as `observe` operations.
  *
  * @throws InvariantError `argument` if an observation is incomplete, or has an invalid time or counter.
  *
@@ -96,7 +98,9 @@ function hasShrunk(before: Observation['seen'], now: Observation['seen']): boole
   return Object.keys(before).some(id => (before[id] ?? 0) > (Object.hasOwn(now, id) ? (now[id] ?? 0) : 0))
 }
 
-/** The same text for the same dots: ids sorted, those of which nothing was seen left out. A text has a mark before it. */
+/**
+ * The same text for the same dots: ids sorted, those of which nothing was seen left out. A text has a mark before it.
+ */
 function seenText(seen: Observation['seen']): string {
   if (typeof seen === 'string') return `"${seen}`
   const ids = Object.keys(seen).filter(id => seen[id] !== 0)

@@ -9,9 +9,9 @@ import { byCall, wellFormed } from './well-formed'
 /**
  * The operations that say something, by time of call.
  *
- * Left out are failed ones, which had no effect; reads that nobody heard the answer of; and unknown ones about values that
- * no known operation is about, as unknown writes of a register that nobody read. The last follows from two rules: what may not
- * have happened can be left out of an illegal history, and all that is about one value out of a legal one.
+ * Left out are failed ones, which had no effect; reads that nobody heard the answer of; and unknown ones about values
+ * that no known operation is about, as unknown writes of a register that nobody read. The last follows from two rules:
+ * what may not have happened can be left out of an illegal history, and all that is about one value out of a legal one.
  *
  * @throws InvariantError `argument` when it is no history, or the model does not have such an operation.
  */
@@ -64,8 +64,8 @@ export function saysSomething<State>(model: Model<State>, operation: Operation):
 /**
  * What tells the values, each with its key, that operations are about; undefined where no value can be left out.
  *
- * It can where each operation that certainly happened is a read or about one: a `dequeue` that tells no value takes another
- * one when its own is missing.
+ * It can where each operation that certainly happened is a read or about one: a `dequeue` that tells no value takes
+ * another one when its own is missing.
  */
 export function valuesIn<State>(
   { about, isRead }: Model<State>,

@@ -9,7 +9,8 @@ import type { Verdict } from './verdict'
 /**
  * Renders a history and its verdict as a self-contained HTML page, with the operations of a violation highlighted.
  *
- * The page shows the order of calls and returns, not durations. It draws at most 240 operations, those closest to the violation.
+ * The page shows the order of calls and returns, not durations. It draws at most 240 operations, those closest to the
+ * violation.
  *
  * @example
  * ```ts
@@ -84,8 +85,8 @@ function capital(text: string): string {
 // The picture of a history as SVG: a lane for each process, a bar for each operation from its call to its return.
 //
 // Said twice, by colour and by shape: illegal operations have a number in a disc and a thick edge, those that may still
-// happen fade out to the right, those that failed are dashed. Where an order explains everything, each bar has its place
-// in it and a pin where it takes effect.
+// happen fade out to the right, those that failed are dashed. Where an order explains everything, each bar has its
+// place in it and a pin where it takes effect.
 
 const laneHeight = 38
 const barHeight = 22
@@ -121,7 +122,10 @@ function barSvg(bar: HistoryBar, links: boolean): string {
   const kind = `op${illegal > 0 ? ' bad' : ''}${open ? ' open' : ''}${operation.outcome === 'failed' ? ' failed' : ''}`
   const mask = open ? ' mask="url(#open)"' : ''
   const number = illegal || place
-  const disc = number > 0 ? `<g class="disc"><circle cx="${x + 13}" cy="${y + 11}" r="8.5"/><text x="${x + 13}" y="${y + 15}">${number}</text></g>` : '' // biome-ignore format: one line
+  const disc =
+    number > 0
+      ? `<g class="disc"><circle cx="${x + 13}" cy="${y + 11}" r="8.5"/><text x="${x + 13}" y="${y + 15}">${number}</text></g>`
+      : ''
   const pin = point === undefined ? '' : `<path class="pin" d="M${point} ${y - 4}v${barHeight + 8}"/>`
   const inner = [
     `<title>${escapeHtml(operationText(operation))}</title>`,

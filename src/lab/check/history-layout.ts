@@ -1,9 +1,10 @@
 /**
- * Where everything stands in the picture of a history: which operations are drawn, and how far right each begins and ends.
+ * Where everything stands in the picture of a history: which operations are drawn, and how far right each begins and
+ * ends.
  *
- * Only the order of calls and returns counts, so time is not drawn to scale: every bar is as long as its label needs, and
- * of any two calls or returns the later one stands further right. Of a long history only the illegal part and what lies
- * around it is drawn.
+ * Only the order of calls and returns counts, so time is not drawn to scale: every bar is as long as its label needs,
+ * and of any two calls or returns the later one stands further right. Of a long history only the illegal part and what
+ * lies around it is drawn.
  */
 import { endOf, type History, type Operation } from './history'
 import { countText, cutText, valueText } from './report-text'
@@ -154,8 +155,8 @@ function places(operations: readonly Operation[]): ReadonlyMap<string, number> {
 }
 
 /**
- * Where each operation takes effect when they do so in this order, each as early as it can; undefined when the order does
- * not keep to real time, as that of sequential consistency.
+ * Where each operation takes effect when they do so in this order, each as early as it can; undefined when the order
+ * does not keep to real time, as that of sequential consistency.
  */
 function pointsOf(order: readonly Operation[], spans: ReadonlyMap<string, readonly [number, number]>) {
   const points = new Map<string, number>()

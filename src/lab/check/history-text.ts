@@ -7,8 +7,8 @@ import type { History, Operation } from './history'
 import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from './history-fields'
 
 /**
- * Serializes a history as JSON lines for {@link parseHistory}. Bytes are written as `{ $bytes }` objects and stay objects when
- * parsed.
+ * Serializes a history as JSON lines for {@link parseHistory}. Bytes are written as `{ $bytes }` objects and stay
+ * objects when parsed.
  *
  * @example
  * ```ts
@@ -29,25 +29,26 @@ function withNull(operation: Operation): Operation {
 }
 
 /**
- * Parses a history from JSON lines, a JSON array or consecutive JSON objects. The text holds either operations or events.
+ * Parses a history from JSON lines, a JSON array or consecutive JSON objects. The text holds either operations or
+ * events.
  *
- * An operation has the fields of {@link Operation}; `key` defaults to `''`. Outcomes are case-insensitive, and `fail` and `info`
- * mean `failed` and `unknown`. Blank lines, `#` and `//` comments and extra fields are skipped, but misspelled fields such as
- * `Output` throw. So does `value` or `result` in place of `input` or `output`.
+ * An operation has the fields of {@link Operation}; `key` defaults to `''`. Outcomes are case-insensitive, and `fail`
+ * and `info` mean `failed` and `unknown`. Blank lines, `#` and `//` comments and extra fields are skipped, but
+ * misspelled fields such as `Output` throw. So does `value` or `result` in place of `input` or `output`.
  *
- * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}`, followed later by an `ok`, `fail` or `info` event
- * of the same process:
+ * An event is `{"type":"invoke", "process", "name", "key"?, "value"?, "time"?}`, followed later by an `ok`, `fail` or
+ * `info` event of the same process:
  *
  * - `process` is a string or an integer. `f` is an alias of `name`, as in Jepsen.
  * - `value` is the input of an `invoke`; null counts only for a write. It is the output of an `ok`.
  * If it repeats the input, a `cas` has returned true and a write has no output.
  * - Use `input` and `output` to be explicit. An `ok` may also have `seen`, `dot` and `version`.
  * - `time` is on all lines or on none. Default: the line number.
- * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped. A call
- * without an outcome is `unknown`.
+ * - A process cannot call again after `info`. An `info` without a call, such as one from Jepsen's nemesis, is skipped.
+ *   A call without an outcome is `unknown`.
  *
- * @throws DecodeError `malformed` for invalid JSON or fields, with an `offset` such as `line 3`. The checkers validate the order of
- * operations.
+ * @throws DecodeError `malformed` for invalid JSON or fields, with an `offset` such as `line 3`. The checkers validate
+ * the order of operations.
  *
  * @example
  * ```ts
@@ -216,8 +217,9 @@ function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
   return { output, ...whiteBoxOf(line, { seen, dot, version }) }
 }
 
-// Cuts JSON that holds many records into them, each with its line: an array, or objects one after another over several lines, as
-// `jq` writes them. So a fault in one of them is named by its line. Left out: whether each is JSON, which its reader finds out.
+// Cuts JSON that holds many records into them, each with its line: an array, or objects one after another over several
+// lines, as `jq` writes them. So a fault in one of them is named by its line. Left out: whether each is JSON, which its
+// reader finds out.
 
 /** One record as text; `number` is its line, counted from 1. */
 export interface JsonItem {

@@ -1,9 +1,10 @@
 /**
- * A history: what processes asked of a system and what they were told, as plain data. It is all that a checker looks at.
+ * A history: what processes asked of a system and what they were told, as plain data. It is all that a checker looks
+ * at.
  *
- * It may come from a simulator or from real processes; JSON lines are its text form (`history-text.ts`). Left out: how the
- * system works inside. What a system tells of itself, the dots that an answer rests on or the version of a value, has
- * optional fields of its own.
+ * It may come from a simulator or from real processes; JSON lines are its text form (`history-text.ts`). Left out: how
+ * the system works inside. What a system tells of itself, the dots that an answer rests on or the version of a value,
+ * has optional fields of its own.
  */
 
 import { jsonText } from '../../codec/byte-values'
@@ -11,7 +12,10 @@ import { escapeControls } from '../../core/base/escape'
 
 /** One operation of a process on an object, from call to return. */
 export interface Operation {
-  /** The name of the caller. A process has one open operation at a time, and continues under a new name after an `unknown` outcome. */
+  /**
+   * The name of the caller. A process has one open operation at a time, and continues under a new name after an
+   * `unknown` outcome.
+   */
   readonly process: string
   /** The name of the object, such as a register or one key of a store. */
   readonly key: string
@@ -22,11 +26,14 @@ export interface Operation {
   /** The result, as JSON or bytes. A successful read must have one; an explicit `undefined` counts as null. */
   readonly output?: unknown
   /**
-   * `ok`: took effect between call and return. `failed`: had no effect and never will. `unknown`: may take effect at any time after
-   * the call, even after the history ends.
+   * `ok`: took effect between call and return. `failed`: had no effect and never will. `unknown`: may take effect at
+   * any time after the call, even after the history ends.
    */
   readonly outcome: 'ok' | 'failed' | 'unknown'
-  /** The time of the call, on one clock for the whole history. Only the order matters, except in staleness and expiry checks. */
+  /**
+   * The time of the call, on one clock for the whole history. Only the order matters, except in staleness and expiry
+   * checks.
+   */
   readonly call: number
   /** The time of the return, at or after `call`. Ignored if the outcome is `unknown`. */
   readonly return?: number
@@ -34,7 +41,10 @@ export interface Operation {
   readonly seen?: Readonly<Record<string, number>>
   /** For white-box checks: the id of a write, as replica and counter. */
   readonly dot?: readonly [replica: string, counter: number]
-  /** For white-box checks: the version of the written or read value. Versions of a key are ordered by counter, then by writer. */
+  /**
+   * For white-box checks: the version of the written or read value. Versions of a key are ordered by counter, then by
+   * writer.
+   */
   readonly version?: readonly [counter: number, writer: string]
 }
 

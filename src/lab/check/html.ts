@@ -1,5 +1,6 @@
 /**
- * The frame of the pictures: one HTML page that needs nothing else, light or dark as its reader has it, and the escaping.
+ * The frame of the pictures: one HTML page that needs nothing else, light or dark as its reader has it, and the
+ * escaping.
  *
  * A page may load nothing (its own policy forbids it) and everything that comes from a history or a run goes through
  * `escapeHtml`, so a hostile name or value in a recorded history is only ever text.
@@ -35,7 +36,9 @@ ${script}</script>
 `
 }
 
-/** A text as HTML, for content and for quoted attributes. Control characters, which HTML forbids, become their pictures. */
+/**
+ * A text as HTML, for content and for quoted attributes. Control characters, which HTML forbids, become their pictures.
+ */
 export function escapeHtml(text: string): string {
   return text
     .replace(/[&<>"']/g, character => entities[character as keyof typeof entities])
@@ -54,7 +57,10 @@ const entities = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what must not reach a page.
 const forbidden = /[\u0000-\u0008\u000b-\u001f]/g
 
-/** Colours by meaning. Each meaning also has a shape of its own in the pictures, for those who do not tell colours apart. */
+/**
+ * Colours by meaning. Each meaning also has a shape of its own in the pictures, for those who do not tell colours
+ * apart.
+ */
 const palette = `:root {
   --paper: #fcfbf8; --raised: #f3f1ec; --ink: #24272c; --soft: #676b73; --faint: #e4e1da; --line: #bcb8af;
   --message: #4b6c9e; --copy: #2b7f78; --late: #83589f; --lost: #9a5b22; --fault: #b3700a; --wash: #b3700a1c;

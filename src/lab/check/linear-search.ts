@@ -2,18 +2,19 @@
  * The search for a linearization of the operations on one object: Wing and Gong's, with Lowe's memory.
  *
  * A place in the search is a set of operations that have been put in order, and the state after them. From there any
- * operation can be next that was called before the first return among the rest. When none fits, the last choice is undone. What
- * makes it fast, beyond the memory of places that were left for good:
+ * operation can be next that was called before the first return among the rest. When none fits, the last choice is
+ * undone. What makes it fast, beyond the memory of places that were left for good:
  *
- * - A read that fits is taken at once and never put off: as it changes nothing, an order that has it later can have it now.
+ * - A read that fits is taken at once and never put off: as it changes nothing, an order that has it later can have it
+ *   now.
  * - Of interchangeable operations one that begins and ends no later comes first.
  * - Operations that need not happen are tried last. Early they would be used up when a later read needs them.
  * - A place is told by the next return, by one bit for each operation in progress, and by the number of the state.
  *
  * It can be stopped after so many steps and go on later. Left out: who decides how long (`linearizable.ts`).
  *
- * Sources: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability" (CCPE
- * 2017), section 4.
+ * Sources: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability"
+ * (CCPE 2017), section 4.
  */
 import { endOf, type Operation } from './history'
 import type { Model } from './model'
@@ -27,7 +28,9 @@ export interface LinearSearch {
   readonly times: Intervals
   readonly isRead: Uint8Array
   readonly seen: Visited
-  /** The operations without a place, as two rings in order of call: those that return, then those that need not happen. */
+  /**
+   * The operations without a place, as two rings in order of call: those that return, then those that need not happen.
+   */
   readonly next: Int32Array
   readonly previous: Int32Array
   readonly isPlaced: Uint8Array
@@ -127,7 +130,10 @@ function ringsOf({ count, returnAt }: Intervals): Pick<LinearSearch, 'next' | 'p
   return { next, previous }
 }
 
-/** Gives a place to every read that fits now, in one pass: reads leave the state, so what did not fit before still does not. */
+/**
+ * Gives a place to every read that fits now, in one pass: reads leave the state, so what did not fit before still does
+ * not.
+ */
 function placeReads(search: LinearSearch): void {
   const { times, isRead, next, states } = search
   let i = next[times.count] as number
@@ -210,7 +216,10 @@ function undo(search: LinearSearch): number {
   return exhausted
 }
 
-/** A bit is set while its operation is in progress and has a place. The bits come after the two other numbers of a place. */
+/**
+ * A bit is set while its operation is in progress and has a place. The bits come after the two other numbers of a
+ * place.
+ */
 function flip({ times, seen }: LinearSearch, i: number): void {
   const slot = times.slot[i] as number
   const word = 2 + (slot >>> 5)
@@ -233,10 +242,10 @@ function isNew(search: LinearSearch): boolean {
 
 // Operations as intervals in typed arrays: what a search for a linearization needs to know of them before it starts.
 //
-// Operations are numbers, in order of call. Events, calls and returns together, are numbered in order of time, calls before
-// returns at equal times. An operation holds a slot from its call to its return, which the next one may take over; one
-// that is open for ever keeps it. So the operations in progress at any moment fit into as many bits as ever were in
-// progress at once, however long the history.
+// Operations are numbers, in order of call. Events, calls and returns together, are numbered in order of time, calls
+// before returns at equal times. An operation holds a slot from its call to its return, which the next one may take
+// over; one that is open for ever keeps it. So the operations in progress at any moment fit into as many bits as ever
+// were in progress at once, however long the history.
 
 /** The intervals of some operations. */
 export interface Intervals {
@@ -252,8 +261,8 @@ export interface Intervals {
   /** How many words of 32 bits all slots take. */
   readonly words: number
   /**
-   * By operation: one that is interchangeable with it and begins and ends no later, or -1. Of two such the search takes the
-   * first one first: in any order that has them the other way round they can change places.
+   * By operation: one that is interchangeable with it and begins and ends no later, or -1. Of two such the search takes
+   * the first one first: in any order that has them the other way round they can change places.
    */
   readonly twin: Int32Array
 }

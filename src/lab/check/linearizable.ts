@@ -1,6 +1,6 @@
 /**
- * Checks linearizability one object at a time, which is valid for this guarantee but not for weaker ones. The search is in
- * `linear-search.ts`.
+ * Checks linearizability one object at a time, which is valid for this guarantee but not for weaker ones. The search is
+ * in `linear-search.ts`.
  */
 
 import { satisfied } from './completeness'
@@ -13,21 +13,28 @@ import type { Undecided, Verdict } from './verdict'
 
 /** Options of {@link checkLinearizable}. */
 export interface LinearizableOptions {
-  /** The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000. */
+  /**
+   * The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000.
+   */
   readonly stepsMax?: number
-  /** Returns the name of the object that an operation acts on. Objects must be independent. Default: the operation's `key`. */
+  /**
+   * Returns the name of the object that an operation acts on. Objects must be independent. Default: the operation's
+   * `key`.
+   */
   readonly partition?: (operation: Operation) => string
 }
 
-// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990); Wing and Gong, "Testing and
-// verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability" (CCPE 2017); Horn and Kroening, "Faster
-// linearizability checking via P-compositionality" (FORTE 2015). We differ: matching reads are never postponed, interchangeable
-// operations are tried in one order only, and objects share one thread. Preparation is O(n log n).
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990); Wing and Gong,
+// "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability" (CCPE 2017); Horn and
+// Kroening, "Faster linearizability checking via P-compositionality" (FORTE 2015). We differ: matching reads are never
+// postponed, interchangeable operations are tried in one order only, and objects share one thread. Preparation is O(n
+// log n).
 /**
  * Checks that each operation appears to take effect at one instant between its call and its return.
  *
- * An `ok` verdict includes a valid `order`. The search is usually linear for correct histories and, at worst, exponential in the
- * number of concurrent operations. It uses at most 256 MiB per object. Shrinking a violation takes up to `stepsMax` more steps.
+ * An `ok` verdict includes a valid `order`. The search is usually linear for correct histories and, at worst,
+ * exponential in the number of concurrent operations. It uses at most 256 MiB per object. Shrinking a violation takes
+ * up to `stepsMax` more steps.
  *
  * @throws InvariantError `argument` if the history is malformed or has an operation that the model does not support.
  *
@@ -85,7 +92,10 @@ export function searchObjects<State>(
   )
 }
 
-/** Every search gets its share, in each round twice that of the last, until all are decided, one is refuted, or steps run out. */
+/**
+ * Every search gets its share, in each round twice that of the last, until all are decided, one is refuted, or steps
+ * run out.
+ */
 function searchInTurn(searches: readonly LinearSearch[], stepsMax: number): Searched {
   let open = searches
   const full: LinearSearch[] = []
@@ -117,8 +127,8 @@ function givenUp(undecided: readonly LinearSearch[], steps: number): Undecided {
 
 /**
  * One order of all objects' operations. Each takes effect when it was called, or when the one before it in its object's
- * order does, if that is later: this is before its return, since that order exists. So times tell how the orders interleave,
- * and what returned before another was called comes first.
+ * order does, if that is later: this is before its return, since that order exists. So times tell how the orders
+ * interleave, and what returned before another was called comes first.
  */
 export function mergedOrder(searches: readonly LinearSearch[]): readonly Operation[] {
   const timed = searches.flatMap(search => {
@@ -144,9 +154,9 @@ export interface IllegalPart {
 /**
  * Cuts an illegal history of one object down.
  *
- * First to the shortest illegal prefix by returns, in which what had been called and not returned is open, with any answer:
- * whoever stopped the system there could have said so. Then reads and values go. What was open is shown as open, unless
- * it told no answer, and so could not be wrong: then it is shown as it was.
+ * First to the shortest illegal prefix by returns, in which what had been called and not returned is open, with any
+ * answer: whoever stopped the system there could have said so. Then reads and values go. What was open is shown as
+ * open, unless it told no answer, and so could not be wrong: then it is shown as it was.
  *
  * @param refuted the search that found no order.
  * @param stepsMax how many steps may be spent; what was not refuted in time counts as legal, so the part is larger.
@@ -195,8 +205,8 @@ interface Cut {
 }
 
 /**
- * The shortest illegal prefix. What the search got by is legal up to there, so the first candidate is where it got stuck, which
- * mostly is the one; then the rest is halved again and again.
+ * The shortest illegal prefix. What the search got by is legal up to there, so the first candidate is where it got
+ * stuck, which mostly is the one; then the rest is halved again and again.
  */
 function shortestPrefix(
   refuted: LinearSearch,

@@ -28,19 +28,23 @@ export interface Model<State> {
   /**
    * Returns the state after an operation, or `illegal` if its result is impossible. Must not mutate the state.
    *
-   * Apply an `unknown` operation without checking its result. Use only `name`, `input`, `output` and `outcome`, because the search
-   * treats operations that agree in these as interchangeable. For example, pass the owner of a lock as input.
+   * Apply an `unknown` operation without checking its result. Use only `name`, `input`, `output` and `outcome`, because
+   * the search treats operations that agree in these as interchangeable. For example, pass the owner of a lock as
+   * input.
    */
   readonly step: (state: State, operation: Operation) => State | typeof illegal
   /** Returns a key that is equal only for equal states. Default: the state itself, or its JSON. */
   readonly stateKey?: (state: State) => string | number
-  /** Returns true if the operation, with this result, changes no state: a read, or a compare-and-set that returned false. */
+  /**
+   * Returns true if the operation, with this result, changes no state: a read, or a compare-and-set that returned
+   * false.
+   */
   readonly isRead: (operation: Operation) => boolean
   /**
    * Lists the values that an operation involves, so that reported violations can be smaller. Default: none.
    *
-   * Removing all operations that involve one value of a key must keep a valid history valid. For a register, these are the writes
-   * and reads of that value.
+   * Removing all operations that involve one value of a key must keep a valid history valid. For a register, these are
+   * the writes and reads of that value.
    */
   readonly about?: (operation: Operation) => readonly string[]
   /** Returns true if a successful operation may lack an `output` that `step` would check. Default: never. */

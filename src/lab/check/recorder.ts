@@ -32,10 +32,10 @@ export interface HistoryRecorder {
 /**
  * Creates a recorder for the operations of one thread. Every event gets a distinct time.
  *
- * @param options.now The clock for staleness and expiry checks, in any unit. A reading that does not advance is moved just after the
- * previous event. Default: events are numbered from 1.
- * @throws InvariantError `argument` from `invoke` if the process has a pending call, and from `ok`, `failed` and `unknown` if the
- * call is not pending.
+ * @param options.now The clock for staleness and expiry checks, in any unit. A reading that does not advance is moved
+ * just after the previous event. Default: events are numbered from 1.
+ * @throws InvariantError `argument` from `invoke` if the process has a pending call, and from `ok`, `failed` and
+ * `unknown` if the call is not pending.
  *
  * @example
  * ```ts

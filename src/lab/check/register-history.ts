@@ -1,8 +1,8 @@
 /**
  * A history of registers, key by key: which reads have an answer that binds, and which writes may have happened.
  *
- * The checkers that need no search work on these. Left out: every operation but `read` and `write`; compare-and-swap needs
- * the search of `checkLinearizable`.
+ * The checkers that need no search work on these. Left out: every operation but `read` and `write`; compare-and-swap
+ * needs the search of `checkLinearizable`.
  */
 
 import { checkValue } from '../../codec/check-value'
@@ -56,8 +56,8 @@ export function valueIn(operation: Operation): unknown {
 }
 
 /**
- * The same scalar for the same JSON, to find values in a map. Texts get a quote in front, so that none is taken for the JSON
- * of a record or list.
+ * The same scalar for the same JSON, to find values in a map. Texts get a quote in front, so that none is taken for the
+ * JSON of a record or list.
  *
  * @throws InvariantError `value` when a record or list is no JSON.
  */

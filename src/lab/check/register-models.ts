@@ -5,8 +5,8 @@ import type { Operation } from './history'
 import { answerOf, illegal, type Model, notOf } from './model'
 import { sameValue, valueText } from './value-text'
 
-// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step is O(size of
-// the value).
+// Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step
+// is O(size of the value).
 /**
  * Creates the model of a register: `write` has a value as input, and `read` returns it.
  *
@@ -40,7 +40,8 @@ export function registerModel(initial: unknown = null): Model<unknown> {
 
 // Herlihy, "Wait-free synchronization" (TOPLAS 1991), section 3. A step is O(size of the value).
 /**
- * Creates the model of a register with `read`, `write` and `cas`, which has `[from, to]` as input and returns true if it swapped.
+ * Creates the model of a register with `read`, `write` and `cas`, which has `[from, to]` as input and returns true if
+ * it swapped.
  *
  * Record a `cas` that returns false as `ok`, not as `failed`: it observed a value other than `from`.
  *
@@ -82,8 +83,8 @@ function readAs(value: unknown, operation: Operation): unknown {
 }
 
 /**
- * Without the writes and reads of one value, each other read still follows the write that it followed. With compare-and-set
- * this does not hold: it takes one value for another.
+ * Without the writes and reads of one value, each other read still follows the write that it followed. With
+ * compare-and-set this does not hold: it takes one value for another.
  */
 function writtenOrRead(operation: Operation): readonly string[] {
   const value = operation.name === 'write' ? inputOf(operation) : resultOf(operation)
@@ -93,8 +94,8 @@ function writtenOrRead(operation: Operation): readonly string[] {
 // One key of a store of texts as a sequential object. Keys are independent, so a checker looks at them one at a time.
 
 /**
- * Creates the model of one key in a string store: `put` and `append` have a string as input, and `get` returns the value. A missing
- * key reads as `''`.
+ * Creates the model of one key in a string store: `put` and `append` have a string as input, and `get` returns the
+ * value. A missing key reads as `''`.
  *
  * @example
  * ```ts

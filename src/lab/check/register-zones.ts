@@ -102,16 +102,18 @@ function valueText({ cluster }: Zone): string {
 
 // Linearizability of registers whose written values are unique, without search: as fast as sorting.
 
-// Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an initial value,
-// and reduce a conflict to two writes and at most four reads. Failed and unknown reads are ignored.
+// Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an
+// initial value, and reduce a conflict to two writes and at most four reads. Failed and unknown reads are ignored.
 /**
  * Checks `read` and `write` operations on registers for linearizability, in O(n log n).
  *
- * The values written to a key must be unique and differ from the initial value. Otherwise, use {@link checkLinearizable}. The
- * anomalies are `value out of thin air`, `read of a failed write`, `read from the future`, `stale read`, `new-old inversion`, `reads
- * disagree on the order of writes` and `two values alternate`.
+ * The values written to a key must be unique and differ from the initial value. Otherwise, use
+ * {@link checkLinearizable}. The anomalies are `value out of thin air`, `read of a failed write`,
+ * `read from the future`, `stale read`, `new-old inversion`, `reads disagree on the order of writes` and
+ * `two values alternate`.
  *
- * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial value.
+ * @throws InvariantError `argument` if the history is malformed, has other operations, or writes a repeated or initial
+ * value.
  * @throws InvariantError `value` if a value is not JSON.
  *
  * @example

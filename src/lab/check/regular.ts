@@ -10,22 +10,22 @@ import { byCall } from './well-formed'
 import { countWhere, regularZone, sourcesOf } from './zones'
 
 /**
- * The strictness of {@link checkRegular}. Linearizability implies `write-order`, which implies `weak`. With one writer, the two are
- * equal.
+ * The strictness of {@link checkRegular}. Linearizability implies `write-order`, which implies `weak`. With one writer,
+ * the two are equal.
  *
  * - `weak`: each read on its own is consistent with some order of the writes.
  * - `write-order`: any two reads also agree on the order of the writes that were called before both returned.
  */
 export type RegularCondition = 'weak' | 'write-order'
 
-// Lamport, "On Interprocess Communication" (Distributed Computing, 1986), part II; Shao, Welch, Pierce, Lee, "Multiwriter
-// Consistency Conditions for Shared Memory Registers" (SIAM Journal on Computing, 2011). These are the first two of their four
-// conditions, decided by pairs of writes instead of orders.
-// `weak`: a read may return a concurrent write, or a finished one unless another write lies entirely between the two. `write-order`:
-// in addition, no two writes had both ended before each other's value was read.
+// Lamport, "On Interprocess Communication" (Distributed Computing, 1986), part II; Shao, Welch, Pierce, Lee,
+// "Multiwriter Consistency Conditions for Shared Memory Registers" (SIAM Journal on Computing, 2011). These are the
+// first two of their four conditions, decided by pairs of writes instead of orders. `weak`: a read may return a
+// concurrent write, or a finished one unless another write lies entirely between the two. `write-order`: in addition,
+// no two writes had both ended before each other's value was read.
 /**
- * Checks that each read of a register returns the last completed write or a concurrent one, in O(n log n). Any number of writers is
- * allowed.
+ * Checks that each read of a register returns the last completed write or a concurrent one, in O(n log n). Any number
+ * of writers is allowed.
  *
  * `write-order` needs unique values; `weak` does not. Anomalies are named as in {@link checkRegister}.
  *
@@ -69,13 +69,16 @@ function weakFault({ reads, writes, failed }: RegisterPart, initial: unknown) {
     if (write === undefined && valueKey(value) !== initial) {
       return impossibleRead(read, source(value, Number.POSITIVE_INFINITY), failed)
     }
-    // The value is superseded when all of its writes had ended before a write was called that had ended before the read.
+    // The value is superseded when all of its writes had ended before a write was called that had ended before the
+    // read.
     if (later !== undefined && (write === undefined || endOf(write) < later.call)) return staleRead(read, write, later)
   }
   return undefined
 }
 
-/** For a time, the write that was called last among those that had ended before. O(n log n) to make, O(log n) to ask. */
+/**
+ * For a time, the write that was called last among those that had ended before. O(n log n) to make, O(log n) to ask.
+ */
 function latestEnded(writes: readonly Operation[]): (time: number) => Operation | undefined {
   const ended: Operation[] = writes.filter(write => Number.isFinite(endOf(write))).sort((a, b) => endOf(a) - endOf(b))
   const latest: Operation[] = []

@@ -1,13 +1,13 @@
 /**
  * The search for one order of all operations that keeps each process's own order: sequential consistency.
  *
- * A place in the search is how far each process has come, and the state of each object. From there the next operation of any
- * process can be next. As in `linear-search.ts` reads that fit are taken at once, operations that need not happen come last, and
- * places that were left for good are remembered. Which process goes first is a guess by time of call: systems that keep
- * this guarantee mostly answer in about that order.
+ * A place in the search is how far each process has come, and the state of each object. From there the next operation
+ * of any process can be next. As in `linear-search.ts` reads that fit are taken at once, operations that need not
+ * happen come last, and places that were left for good are remembered. Which process goes first is a guess by time of
+ * call: systems that keep this guarantee mostly answer in about that order.
  *
- * Left out: objects one by one. Each may have an order of its own that fits while none fits all, so the states of all keys
- * are one state here.
+ * Left out: objects one by one. Each may have an order of its own that fits while none fits all, so the states of all
+ * keys are one state here.
  */
 import type { Operation } from './history'
 import type { Progress } from './linear-search'

@@ -1,6 +1,6 @@
 /**
- * The check for sequential consistency: is there one order of all operations that keeps the order of each process and explains
- * every answer? Times between processes do not count, so clocks need not agree.
+ * The check for sequential consistency: is there one order of all operations that keeps the order of each process and
+ * explains every answer? Times between processes do not count, so clocks need not agree.
  *
  * Left out: the search itself (`sequential-search.ts`).
  */
@@ -15,19 +15,21 @@ import type { Verdict, Violation } from './verdict'
 
 /** Options of {@link checkSequential}. */
 export interface SequentialOptions {
-  /** The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000. */
+  /**
+   * The step limit, after which the verdict is `unknown`. A step tries one operation in one state. Default: 20,000,000.
+   */
   readonly stepsMax?: number
 }
 
-// Lamport, "How to make a multiprocessor computer that correctly executes multiprocess programs" (IEEE Transactions on Computers
-// 1979); Gibbons and Korach, "Testing shared memories" (SIAM Journal on Computing 1997), on why it is hard. Failed operations are
-// dropped. An unknown one may take effect after all other operations of its process, or never.
+// Lamport, "How to make a multiprocessor computer that correctly executes multiprocess programs" (IEEE Transactions on
+// Computers 1979); Gibbons and Korach, "Testing shared memories" (SIAM Journal on Computing 1997), on why it is hard.
+// Failed operations are dropped. An unknown one may take effect after all other operations of its process, or never.
 /**
- * Checks sequential consistency: one order of all operations, across all keys, explains every result and preserves the order of each
- * process.
+ * Checks sequential consistency: one order of all operations, across all keys, explains every result and preserves the
+ * order of each process.
  *
- * Real time between processes is ignored. An `ok` verdict includes a valid `order`. The search is about linear if effects roughly
- * follow call order and, at worst, exponential in the number of processes. It uses at most 256 MiB.
+ * Real time between processes is ignored. An `ok` verdict includes a valid `order`. The search is about linear if
+ * effects roughly follow call order and, at worst, exponential in the number of processes. It uses at most 256 MiB.
  *
  * @throws InvariantError `argument` if the history is malformed or has an operation that the model does not support.
  *
@@ -68,10 +70,10 @@ const guarantee = 'sequential consistency'
 /**
  * Cuts the history down to what is illegal by itself.
  *
- * What may go, with an order of the whole in mind that explains every answer: without a key, that order explains all other
- * keys. Without a read it explains the other operations, and without all that is about one value as well, by the
- * model. A tail of a process may not go: another process may have read what it wrote. A written value that nobody reads any more
- * goes by the rule for values.
+ * What may go, with an order of the whole in mind that explains every answer: without a key, that order explains all
+ * other keys. Without a read it explains the other operations, and without all that is about one value as well, by the
+ * model. A tail of a process may not go: another process may have read what it wrote. A written value that nobody reads
+ * any more goes by the rule for values.
  */
 function violation<State>(model: Model<State>, refuted: SequentialSearch, stepsMax: number): Violation {
   let spent = 0

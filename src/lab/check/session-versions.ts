@@ -7,7 +7,9 @@ import { sameValue } from './value-text'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
 
-/** That a version of a key, or a newer one, must be there, and the operations by which this came about, newest first. */
+/**
+ * That a version of a key, or a newer one, must be there, and the operations by which this came about, newest first.
+ */
 interface Floor {
   readonly version: Version
   readonly by: Operation
@@ -17,20 +19,20 @@ interface Floor {
 type Version = NonNullable<Operation['version']>
 type Floors = Map<string, Floor>
 
-// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. The
-// relevant writes of a read are the version that it returned and all that must be visible with it. O(n · k) for k keys, repeated for
-// each round in which a read returns a write that was called later.
-// A read must see the value that it returned. `read your writes` adds the session's earlier writes, and `monotonic reads` its earlier
-// results. With each write, `monotonic writes` adds that session's earlier writes, and `writes follow reads` its earlier reads.
+// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS
+// 1994. The relevant writes of a read are the version that it returned and all that must be visible with it. O(n · k)
+// for k keys, repeated for each round in which a read returns a write that was called later. A read must see the value
+// that it returned. `read your writes` adds the session's earlier writes, and `monotonic reads` its earlier results.
+// With each write, `monotonic writes` adds that session's earlier writes, and `writes follow reads` its earlier reads.
 // Operations other than `read` and `write`, failed ones, unanswered reads and writes without a version are ignored.
 /**
  * Checks session guarantees of registers from the `version` of each write and read. Each process is a session.
  *
- * The store must return the newest version that it has; a read without a version counts as oldest. A violation names the smallest
- * set of guarantees that cannot all hold.
+ * The store must return the newest version that it has; a read without a version counts as oldest. A violation names
+ * the smallest set of guarantees that cannot all hold.
  *
- * Versions miss a lost write whose key is not read again or that a newer write hides. With a single key, they also miss most
- * violations of `monotonic writes` and `writes follow reads`. {@link checkSessions} detects these.
+ * Versions miss a lost write whose key is not read again or that a newer write hides. With a single key, they also miss
+ * most violations of `monotonic writes` and `writes follow reads`. {@link checkSessions} detects these.
  *
  * @param guarantees The guarantees to check. Default: all four.
  * @throws InvariantError `argument` if the history is malformed or lacks versions, or a guarantee is unknown.
@@ -140,7 +142,10 @@ function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broke
   return broken
 }
 
-/** What must be there with the version that was read or written; with one that nobody is known to have written, it alone. */
+/**
+ * What must be there with the version that was read or written; with one that nobody is known to have written, it
+ * alone.
+ */
 function comesWith(at: Operation, written: ReadonlyMap<string, Floors>): Floors {
   const { key, version } = at
   if (version === undefined) return new Map()

@@ -40,13 +40,14 @@ export const sessionGuarantees: readonly SessionGuarantee[] = [
   'writes follow reads',
 ]
 
-// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. Every
-// write that a read has seen counts as relevant. O(n · r · (r + log n)) for r replicas. The order of visible writes is not checked:
-// a type whose value depends only on its dots needs none.
+// Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly Consistent Replicated Data", PDIS
+// 1994. Every write that a read has seen counts as relevant. O(n · r · (r + log n)) for r replicas. The order of
+// visible writes is not checked: a type whose value depends only on its dots needs none.
 /**
  * Checks session guarantees from version vectors. Each process is a session.
  *
- * An operation with a `dot` is a write, and any other with `seen` is a read. Failed operations and unanswered reads are ignored.
+ * An operation with a `dot` is a write, and any other with `seen` is a read. Failed operations and unanswered reads are
+ * ignored.
  *
  * @param guarantees The guarantees to check, in order. Default: all four.
  * @throws InvariantError `argument` if the history is malformed or lacks `dot` and `seen`, or a guarantee is unknown.

@@ -1,9 +1,10 @@
 /**
  * Makes evidence smaller: takes groups of operations out of an illegal history for as long as it stays illegal.
  *
- * Only groups are offered whose absence cannot make a legal history illegal: reads, and all that is about one value where the
- * model says so. So what is left is illegal by itself, and not for want of what was taken out. As legal histories stay legal
- * when more is taken out, a group that could not go once cannot go later, and one pass over all suffices.
+ * Only groups are offered whose absence cannot make a legal history illegal: reads, and all that is about one value
+ * where the model says so. So what is left is illegal by itself, and not for want of what was taken out. As legal
+ * histories stay legal when more is taken out, a group that could not go once cannot go later, and one pass over all
+ * suffices.
  */
 
 import { valuesIn } from './evidence'
@@ -67,8 +68,8 @@ export function withoutGroups(
 // The smallest illegal part of a history.
 
 /**
- * The operations without those that can be left out while `fails` holds. One pass is enough where to leave out an operation
- * never makes a legal history illegal; `without` leaves out more than one where it could.
+ * The operations without those that can be left out while `fails` holds. One pass is enough where to leave out an
+ * operation never makes a legal history illegal; `without` leaves out more than one where it could.
  */
 export function smallestPart(
   operations: History,

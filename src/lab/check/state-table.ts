@@ -2,8 +2,8 @@
  * The states of a model as small numbers, and what each operation does to each state, computed once.
  *
  * Searches try the same operation in the same state thousands of times. Here the second time is an array access, states
- * are compared as numbers, and operations that agree in all that a model looks at share a column. Left out: forgetting. A
- * table lives as long as one search.
+ * are compared as numbers, and operations that agree in all that a model looks at share a column. Left out: forgetting.
+ * A table lives as long as one search.
  */
 import type { Operation } from './history'
 import { illegal, type Model } from './model'
@@ -77,7 +77,8 @@ function columnsOf(operations: readonly Operation[]): { readonly columns: Int32A
   const known = new Map<string, number>()
   const columns = new Int32Array(operations.length)
   operations.forEach(({ name, input, output, outcome }, i) => {
-    // In lists, as JSON does not tell what is absent from null: a `dequeue` that told nothing from one that found nothing.
+    // In lists, as JSON does not tell what is absent from null: a `dequeue` that told nothing from one that found
+    // nothing.
     const told = outcome === 'ok' && output !== undefined ? [output] : []
     const text = valueText([name, outcome, input === undefined ? [] : [input], told])
     let column = known.get(text)

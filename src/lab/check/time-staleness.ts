@@ -16,7 +16,10 @@ export interface KeyStaleness {
   readonly key: string
   /** The smallest lag that explains all reads of the key, or infinity if none does. */
   readonly lag: number
-  /** Each answered read, in call order, with its `lag`: how long its value had been outdated, or infinity if no write explains it. */
+  /**
+   * Each answered read, in call order, with its `lag`: how long its value had been outdated, or infinity if no write
+   * explains it.
+   */
   readonly reads: readonly { readonly read: Operation; readonly lag: number }[]
 }
 
@@ -28,14 +31,13 @@ export interface TimeStaleness {
   readonly keys: readonly KeyStaleness[]
 }
 
-// Golab, Li, Shah, "Analyzing Consistency Properties for Fun and Profit" (PODC 2011), section 4: Δ-atomicity. Our search advances by
-// the lag that each conflict needs, so it ends on an exact value. O(n log n) per step of a binary search, with at most two steps per
-// bit of the time span.
-// The lag of a single read is the time since the first end of a write that was called after its own write had ended. It never
-// exceeds the lag of its key.
+// Golab, Li, Shah, "Analyzing Consistency Properties for Fun and Profit" (PODC 2011), section 4: Δ-atomicity. Our
+// search advances by the lag that each conflict needs, so it ends on an exact value. O(n log n) per step of a binary
+// search, with at most two steps per bit of the time span. The lag of a single read is the time since the first end of
+// a write that was called after its own write had ended. It never exceeds the lag of its key.
 /**
- * Measures how stale register reads are in time: the smallest lag that makes the history linearizable if every read is called that
- * much earlier.
+ * Measures how stale register reads are in time: the smallest lag that makes the history linearizable if every read is
+ * called that much earlier.
  *
  * All times must be from one clock. The lag is infinite if a read returns a value that had not been written.
  *

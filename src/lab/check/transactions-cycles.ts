@@ -1,8 +1,8 @@
 /**
  * The weakest cycle among transactions: the one that the fewest levels of isolation allow, and of these the shortest.
  *
- * Whether there is a cycle is decided exactly and in linear time. To find the shortest takes a search from each transaction that
- * is on one; it stops after a fixed amount of work, with the shortest so far.
+ * Whether there is a cycle is decided exactly and in linear time. To find the shortest takes a search from each
+ * transaction that is on one; it stops after a fixed amount of work, with the shortest so far.
  */
 import { type Dependencies, edgeKind, type KeptOrder } from './transactions-graph'
 
@@ -40,7 +40,10 @@ export function hasCycle({ sizes }: Walks): boolean {
   return sizes.some(size => size > 1)
 }
 
-/** The weakest cycle; undefined when there is none. Those that need no more than values come before those of the kept order. */
+/**
+ * The weakest cycle; undefined when there is none. Those that need no more than values come before those of the kept
+ * order.
+ */
 export function weakestCycle(graph: Dependencies, forbidden: Forbidden, kept?: KeptOrder): Cycle | undefined {
   const work = { left: workMax }
   for (const order of kept === undefined ? [0] : [0, edgeKind[kept]]) {
@@ -117,8 +120,8 @@ interface Work {
 }
 
 /**
- * The edges of a way from one place to another that comes by the fewest transactions; undefined if so many rounds find none. It
- * has at least one edge, so that a way from a place to itself is a cycle.
+ * The edges of a way from one place to another that comes by the fewest transactions; undefined if so many rounds find
+ * none. It has at least one edge, so that a way from a place to itself is a cycle.
  */
 function shortestWay(
   walks: Walks,
@@ -169,8 +172,9 @@ function wayTo(
 
 // Walks through the graph of transactions under a rule, and which transactions lie on a common cycle of such walks.
 //
-// A walk that may not have two `rw` edges in a row remembers whether its last one was: each node of the graph is two places
-// here, `2 · node` and `2 · node + 1`. So one pass over strongly connected components decides snapshot isolation as well.
+// A walk that may not have two `rw` edges in a row remembers whether its last one was: each node of the graph is two
+// places here, `2 · node` and `2 · node + 1`. So one pass over strongly connected components decides snapshot isolation
+// as well.
 
 /** Which edges a walk may take. */
 export interface WalkRule {

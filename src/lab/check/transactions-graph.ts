@@ -1,16 +1,16 @@
 /**
  * What must come before what, as a graph of transactions (Adya's direct serialization graph).
  *
- * Where all of one group come before all of another, as every transaction that had ended before all that were called later,
- * edges go through *hubs*: nodes that are no transactions. So there are O(n) edges, and not O(n²).
+ * Where all of one group come before all of another, as every transaction that had ended before all that were called
+ * later, edges go through *hubs*: nodes that are no transactions. So there are O(n) edges, and not O(n²).
  */
 import { endOf } from './history'
 import type { Transaction } from './transactions-history'
 import type { ListOrder } from './transactions-lists'
 
 /**
- * Why one comes before the other, each a bit. `ww`: its value stands before the other's. `wr`: the other read it. `rw`: it did not
- * see what the other appended. `out`: from a hub, for the reason that led into it.
+ * Why one comes before the other, each a bit. `ww`: its value stands before the other's. `wr`: the other read it. `rw`:
+ * it did not see what the other appended. `out`: from a hub, for the reason that led into it.
  */
 export const edgeKind = { ww: 1, wr: 2, rw: 4, process: 8, realtime: 16, out: 32 } as const
 
@@ -77,8 +77,8 @@ function listEdges({ edge, hub }: Builder, { part, versions, unseen }: ListOrder
 }
 
 /**
- * Puts a transaction before all those whose values nobody read, but for itself: one chain of hubs leads to all up to a place,
- * another to all from a place on.
+ * Puts a transaction before all those whose values nobody read, but for itself: one chain of hubs leads to all up to a
+ * place, another to all from a place on.
  */
 function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: number) {
   const chain = (order: readonly number[]) => {

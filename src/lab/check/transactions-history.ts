@@ -13,8 +13,8 @@ import type { Violation } from './verdict'
 import { byCall, inOrder } from './well-formed'
 
 /**
- * One step of a transaction: an append to the list at a key, or a read of that list. A read has null as input; as output, null means
- * an empty list.
+ * One step of a transaction: an append to the list at a key, or a read of that list. A read has null as input; as
+ * output, null means an empty list.
  */
 export type TransactionStep =
   | readonly [name: 'append', key: string | number, value: unknown]
@@ -74,8 +74,8 @@ interface Growing extends ListPart {
 /**
  * Reads them. O(n log n + s), s = steps.
  *
- * @throws InvariantError `argument` when it is no history, an operation is no transaction over lists, or a value was appended
- *   twice to one list.
+ * @throws InvariantError `argument` when it is no history, an operation is no transaction over lists, or a value was
+ * appended twice to one list.
  */
 export function transactionsOf(history: History): Transactions {
   const all: Transaction[] = []

@@ -1,6 +1,6 @@
 /**
- * In which order the values of a list were appended, from what was read: the longest read tells, and all others must be its
- * beginnings. What no order explains is an anomaly at every level of isolation.
+ * In which order the values of a list were appended, from what was read: the longest read tells, and all others must be
+ * its beginnings. What no order explains is an anomaly at every level of isolation.
  */
 import type { Operation } from './history'
 import { valueKey } from './register-history'
@@ -24,7 +24,9 @@ export interface ListOrder {
   readonly versions: readonly Append[]
   /** A read of all of them; undefined when nobody read the list, or only empty. */
   readonly longest: ListRead | undefined
-  /** Values of transactions that happened, which nobody read: they come after all others, nobody knows in which order. */
+  /**
+   * Values of transactions that happened, which nobody read: they come after all others, nobody knows in which order.
+   */
   readonly unseen: readonly Append[]
 }
 

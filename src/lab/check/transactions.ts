@@ -58,8 +58,8 @@ export const isolationLevels: readonly IsolationLevel[] = [
 /** Options of {@link checkTransactions}. */
 export interface TransactionOptions {
   /**
-   * An extra order to respect: `process` (the "strong session" form of a level) or `realtime` (the "strong" form). Default: none,
-   * except that strict serializability always uses real time.
+   * An extra order to respect: `process` (the "strong session" form of a level) or `realtime` (the "strong" form).
+   * Default: none, except that strict serializability always uses real time.
    */
   readonly order?: KeptOrder
 }
@@ -79,27 +79,28 @@ const forbidden: Readonly<Record<IsolationLevel, Forbidden>> = {
   'strict serializable': 'all',
 }
 
-// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020). We differ: unread appends
-// count as later than all read ones, and snapshot isolation is decided by one search for cycles without two consecutive `rw` edges
-// (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016). O(v + n log n) for n operations and v values read. An unknown
-// transaction counts as committed if one of its appends was read.
+// Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (VLDB 2020). We differ:
+// unread appends count as later than all read ones, and snapshot isolation is decided by one search for cycles without
+// two consecutive `rw` edges (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016). O(v + n log n) for n
+// operations and v values read. An unknown transaction counts as committed if one of its appends was read.
 /**
  * Checks the isolation level of transactions that append unique values to lists and read whole lists.
  *
- * Each operation is named `txn`. Its `input` is a list of {@link TransactionStep}s, and its `output` repeats them with the lists
- * that were read. `anomaly` is the weakest one found:
+ * Each operation is named `txn`. Its `input` is a list of {@link TransactionStep}s, and its `output` repeats them with
+ * the lists that were read. `anomaly` is the weakest one found:
  *
- * - At every level: `G0` (cycle of appends), `G1a` (aborted read), `dirty update`, `G1b` (intermediate read), `G1c` (cycle of
- * appends and reads), `internal inconsistency`, `incompatible order`, `duplicate`, `value out of thin air`.
- * - From snapshot isolation up: `lost update`, `G-single` (read skew), `G-nonadjacent`, and `internal inconsistency` for a
- * non-repeatable read.
+ * - At every level: `G0` (cycle of appends), `G1a` (aborted read), `dirty update`, `G1b` (intermediate read), `G1c`
+ *   (cycle of appends and reads), `internal inconsistency`, `incompatible order`, `duplicate`, `value out of thin air`.
+ * - From snapshot isolation up: `lost update`, `G-single` (read skew), `G-nonadjacent`, and `internal inconsistency`
+ *   for a non-repeatable read.
  * - From serializable up: `G2` (such as write skew).
  *
- * A cycle that depends on process order or real time has the suffix `-process` or `-realtime`. For serializable levels, `ok`
- * includes a valid `order`. Verdicts are exact, except that snapshot isolation can miss violations among appends that were never
- * read.
+ * A cycle that depends on process order or real time has the suffix `-process` or `-realtime`. For serializable levels,
+ * `ok` includes a valid `order`. Verdicts are exact, except that snapshot isolation can miss violations among appends
+ * that were never read.
  *
- * @throws InvariantError `argument` if the history, a transaction or an option is invalid, or a value is appended to a list twice.
+ * @throws InvariantError `argument` if the history, a transaction or an option is invalid, or a value is appended to a
+ * list twice.
  *
  * @example
  * ```ts
@@ -212,7 +213,8 @@ function sortedBy(
   return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
 }
 
-// A cycle as evidence: its transactions, whoever read in which order they had appended, and why each comes before the next.
+// A cycle as evidence: its transactions, whoever read in which order they had appended, and why each comes before the
+// next.
 //
 // So the evidence is illegal by itself, when values of others are taken out of its lists.
 
@@ -278,8 +280,8 @@ function lastOf({ versions }: ListOrder, length: number): Append | undefined {
   return versions[length - 1]
 }
 
-// What transactions that each read from one snapshot never answer, and that shows without the order of others: a list that
-// changes between two reads of one transaction, and two appends that each were made without knowing of the other.
+// What transactions that each read from one snapshot never answer, and that shows without the order of others: a list
+// that changes between two reads of one transaction, and two appends that each were made without knowing of the other.
 
 /** The first of them in each list. O(r), r = reads. */
 function snapshotAnomalies(orders: readonly ListOrder[]): readonly Anomaly[] {

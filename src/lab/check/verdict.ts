@@ -1,5 +1,6 @@
 /**
- * What a checker says: yes, no with evidence, or that it does not know. Never a boolean: a search that gave up is no yes.
+ * What a checker says: yes, no with evidence, or that it does not know. Never a boolean: a search that gave up is no
+ * yes.
  */
 import { escapeControls } from '../../core/base/escape'
 import type { Operation } from './history'

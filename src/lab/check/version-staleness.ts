@@ -18,14 +18,15 @@ export interface VersionStalenessOptions extends LinearizableOptions {
 /** The result of {@link versionStaleness}: a verdict that, if `ok`, includes the smallest `k`. */
 export type VersionStaleness = (Satisfied & { readonly k: number }) | Undecided | Violation
 
-// Aiyer, Alvisi and Bazzi, "On the availability of non-strict quorum systems" (DISC 2005); Golab, Hurwitz and Li, "On the
-// k-atomicity-verification problem" (ICDCS 2013). We differ: any model, a search instead of bounds on k, and values need not be
-// unique. The largest k of all objects counts. States are k times as large as in `checkLinearizable`.
+// Aiyer, Alvisi and Bazzi, "On the availability of non-strict quorum systems" (DISC 2005); Golab, Hurwitz and Li, "On
+// the k-atomicity-verification problem" (ICDCS 2013). We differ: any model, a search instead of bounds on k, and values
+// need not be unique. The largest k of all objects counts. States are k times as large as in `checkLinearizable`.
 /**
- * Measures the smallest `k` such that every read returns one of the `k` newest versions (k-atomicity). `k` = 1 means linearizable.
+ * Measures the smallest `k` such that every read returns one of the `k` newest versions (k-atomicity). `k` = 1 means
+ * linearizable.
  *
- * Every operation that is not a read acts on the newest version and creates a new one, even with an equal value. The verdict is
- * `violation` if `kMax` is not enough. Runs about log2 `k` searches of up to `stepsMax` steps each.
+ * Every operation that is not a read acts on the newest version and creates a new one, even with an equal value. The
+ * verdict is `violation` if `kMax` is not enough. Runs about log2 `k` searches of up to `stepsMax` steps each.
  *
  * @throws InvariantError `argument` if `kMax` is not a positive integer; otherwise like {@link checkLinearizable}.
  *

@@ -1,9 +1,9 @@
 /**
  * What a search has been through: a set of records of whole numbers, all of one width, in one typed array.
  *
- * A native Set of texts ends at 2^24 entries and needs some hundred bytes for each. Here a record takes its numbers, twice
- * for the gaps of open addressing. The memory is bounded: a full table forgets, so that a search may do things twice but
- * never goes wrong. Left out: removal.
+ * A native Set of texts ends at 2^24 entries and needs some hundred bytes for each. Here a record takes its numbers,
+ * twice for the gaps of open addressing. The memory is bounded: a full table forgets, so that a search may do things
+ * twice but never goes wrong. Left out: removal.
  */
 
 /** A set of records. */

@@ -10,16 +10,19 @@ import { sourcesOf } from './zones'
 
 /** Options of {@link checkWeak}. */
 export interface WeakOptions extends RegisterOptions {
-  /** The time to live of a value, from the return of its last write, in the unit of the history's clock. Default: no expiry. */
+  /**
+   * The time to live of a value, from the return of its last write, in the unit of the history's clock. Default: no
+   * expiry.
+   */
   readonly expiresAfter?: number
 }
 
 /**
- * Checks that every read returns the initial value or an unexpired value whose write was called before the read returned, in O(n log
- * n).
+ * Checks that every read returns the initial value or an unexpired value whose write was called before the read
+ * returned, in O(n log n).
  *
- * Values may repeat, and the value of an `unknown` write never expires. The anomalies are `value out of thin air`, `read of a failed
- * write`, `read from the future` and `read after expiry`.
+ * Values may repeat, and the value of an `unknown` write never expires. The anomalies are `value out of thin air`,
+ * `read of a failed write`, `read from the future` and `read after expiry`.
  *
  * @throws InvariantError `argument` if the history is malformed or has operations other than `read` and `write`.
  * @throws InvariantError `value` if a value is not JSON.

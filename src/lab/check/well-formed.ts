@@ -11,10 +11,12 @@ import { endOf, type History, type Operation, operationText } from './history'
  * Throws unless the operations are a history. O(n log n).
  *
  * @throws InvariantError `argument` when a process, key or name is no text, or an outcome is none of the three.
- * @throws InvariantError `argument` when a call is no finite number, or an `ok` or `failed` operation has no finite return.
+ * @throws InvariantError `argument` when a call is no finite number, or an `ok` or `failed` operation has no finite
+ * return.
  * @throws InvariantError `argument` when an operation returns before its call.
- * @throws InvariantError `argument` when a process calls before it was told the outcome of its last operation; a call at the
- *   same time counts as before, as touching intervals are concurrent. After an unknown outcome it must not call at all.
+ * @throws InvariantError `argument` when a process calls before it was told the outcome of its last operation; a call
+ * at the same time counts as before, as touching intervals are concurrent. After an unknown outcome it must not call at
+ * all.
  */
 export function wellFormed(history: History): void {
   inOrder(history)
@@ -33,7 +35,9 @@ export function inOrder(history: History): readonly Operation[] {
   return operations
 }
 
-/** The operations by time of call; of equal calls the one that ends first, then the one that stands first. O(n log n). */
+/**
+ * The operations by time of call; of equal calls the one that ends first, then the one that stands first. O(n log n).
+ */
 export function byCall(history: History): readonly Operation[] {
   return history.slice().sort((a, b) => a.call - b.call || compare(endOf(a), endOf(b)))
 }

@@ -1,10 +1,10 @@
 /**
- * Zones: of each cluster the span between the first end and the last call of its operations. Two clusters cannot be put in
- * order when an operation of each had ended before one of the other was called; zones show in O(n log n) whether there are
- * such two.
+ * Zones: of each cluster the span between the first end and the last call of its operations. Two clusters cannot be put
+ * in order when an operation of each had ended before one of the other was called; zones show in O(n log n) whether
+ * there are such two.
  *
- * Source: Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: what counts as
- * the end is a parameter, so that the same search decides regularity and staleness.
+ * Source: Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: what
+ * counts as the end is a parameter, so that the same search decides regularity and staleness.
  */
 
 import type { Cluster } from './clusters'
@@ -14,7 +14,9 @@ import { valueIn, valueKey } from './register-history'
 /** The span of a cluster. Forward when the end lies before the call, else backward. */
 export interface Zone {
   readonly cluster: Cluster
-  /** When the operation ended that another cluster must come after if it was called later; `ended` is that operation. */
+  /**
+   * When the operation ended that another cluster must come after if it was called later; `ended` is that operation.
+   */
   readonly end: number
   readonly ended: Operation | undefined
   /** The last call of an operation that must come after other clusters that ended before. */
@@ -41,9 +43,9 @@ export function laggingZone(cluster: Cluster, lag: number): Zone {
 }
 
 /**
- * Two zones that must each come before the other, or undefined: two forward zones that overlap, or a backward one inside of a
- * forward one. Zones that only touch are concurrent. A write that is open and was never read has a zone without end and so
- * is in no conflict. O(n log n).
+ * Two zones that must each come before the other, or undefined: two forward zones that overlap, or a backward one
+ * inside of a forward one. Zones that only touch are concurrent. A write that is open and was never read has a zone
+ * without end and so is in no conflict. O(n log n).
  */
 export function conflictOf(zones: readonly Zone[]): Conflict | undefined {
   const forward = zones.filter(({ end, call }) => end < call).sort((a, b) => compare(a.end, b.end))

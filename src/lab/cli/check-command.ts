@@ -212,8 +212,9 @@ function checkedData({ file, history, verdict, model, html }: CheckedFile): Read
   return { file, operations: history.length, model, verdict: told, html }
 }
 
-// Asks a checker with few steps first and then with more, so that a long search says how far it is. A search begins anew each
-// time; with four times as many steps each time, all that is done again is a third of the last search at most.
+// Asks a checker with few steps first and then with more, so that a long search says how far it is. A search begins
+// anew each time; with four times as many steps each time, all that is done again is a third of the last search at
+// most.
 
 const growth = 4
 

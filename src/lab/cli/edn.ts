@@ -1,6 +1,7 @@
 /**
- * Reads the values of EDN, the notation of Clojure, that recorded histories consist of: nil, booleans, numbers, strings,
- * keywords, symbols, vectors, lists, sets and maps. Left out: tags, characters and ratios, which such histories do not have.
+ * Reads the values of EDN, the notation of Clojure, that recorded histories consist of: nil, booleans, numbers,
+ * strings, keywords, symbols, vectors, lists, sets and maps. Left out: tags, characters and ratios, which such
+ * histories do not have.
  */
 
 /** A value. Keywords and symbols are text, keywords with their colon; sets are arrays. */

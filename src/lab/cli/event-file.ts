@@ -1,7 +1,7 @@
 /**
- * The files in which Jepsen and Porcupine keep histories: Jepsen's log, a line `… jepsen.util - 0 :invoke :read nil` for each
- * event, and one EDN map a line, `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in Porcupine's test data and
- * in Jepsen's `history.edn`. Lines of a log that are no events are passed over.
+ * The files in which Jepsen and Porcupine keep histories: Jepsen's log, a line `… jepsen.util - 0 :invoke :read nil`
+ * for each event, and one EDN map a line, `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in
+ * Porcupine's test data and in Jepsen's `history.edn`. Lines of a log that are no events are passed over.
  */
 import { isReadName, isWriteName } from '../check/completeness'
 import type { History, Operation } from '../check/history'
@@ -104,8 +104,8 @@ function numbered(text: string): readonly (readonly [number, string])[] {
   return text.split(/\r?\n/).flatMap((line, at) => (line.trim() === '' ? [] : [[at + 1, line] as const]))
 }
 
-// Makes a history of events, as Jepsen and Porcupine record them: an invocation and later its outcome, in the order in which
-// they happened. Times are the numbers of the events; only the order counts.
+// Makes a history of events, as Jepsen and Porcupine record them: an invocation and later its outcome, in the order in
+// which they happened. Times are the numbers of the events; only the order counts.
 
 /** One event. */
 export interface RecordedEvent {

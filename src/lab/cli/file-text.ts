@@ -1,6 +1,6 @@
 /**
- * The text of a file as people save it: UTF-8, with or without a byte-order mark, or UTF-16, as PowerShell redirects it. Lines
- * end with `\n` afterwards. Left out: old code pages, which cannot be told apart.
+ * The text of a file as people save it: UTF-8, with or without a byte-order mark, or UTF-16, as PowerShell redirects
+ * it. Lines end with `\n` afterwards. Left out: old code pages, which cannot be told apart.
  */
 
 /**

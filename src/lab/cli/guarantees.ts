@@ -127,7 +127,9 @@ export type GuaranteeName = keyof typeof guarantees
 
 export const guaranteeNames = Object.keys(guarantees) as readonly GuaranteeName[]
 
-/** What is checked when nobody says: that all is as if there were one copy, and one operation or transaction at a time. */
+/**
+ * What is checked when nobody says: that all is as if there were one copy, and one operation or transaction at a time.
+ */
 export function usualGuarantee(history: History): GuaranteeName {
   return history.length > 0 && history.every(({ name }) => name === 'txn') ? 'strict-serializable' : 'linearizable'
 }

@@ -1,6 +1,6 @@
 /**
- * Loads a user's module: JavaScript of both module systems, and TypeScript. Node from 22.18 on strips types itself; before,
- * and for syntax that it does not strip, the user's own esbuild or tsx is taken. Meldkit brings neither along.
+ * Loads a user's module: JavaScript of both module systems, and TypeScript. Node from 22.18 on strips types itself;
+ * before, and for syntax that it does not strip, the user's own esbuild or tsx is taken. Meldkit brings neither along.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
@@ -63,7 +63,9 @@ async function importFile(file: string): Promise<Exports> {
   return import(pathToFileURL(file).href)
 }
 
-/** A package of the user's, found from their module on; undefined when there is none. `form` names another of its files. */
+/**
+ * A package of the user's, found from their module on; undefined when there is none. `form` names another of its files.
+ */
 async function theirs<Package>(
   name: string,
   file: string,
@@ -84,7 +86,10 @@ interface Esbuild {
   }>
 }
 
-/** Bundles the user's own files and leaves packages out. The bundle stands beside the module while it is loaded, so that packages are found. */
+/**
+ * Bundles the user's own files and leaves packages out. The bundle stands beside the module while it is loaded, so that
+ * packages are found.
+ */
 async function throughEsbuild(file: string): Promise<Exports | undefined> {
   const esbuild = await theirs<Esbuild & { readonly default?: Esbuild }>('esbuild', file)
   const build = esbuild?.build ?? esbuild?.default?.build

@@ -9,7 +9,8 @@ import { nodeShell } from './node-shell'
 // Whoever reads the output may stop, as `head` does. Then there is nobody left to tell.
 process.stdout.on('error', () => process.exit(process.exitCode ?? 0))
 
-// What a module that was loaded leaves behind, such as a timer that throws, must not look like a problem that was found.
+// What a module that was loaded leaves behind, such as a timer that throws, must not look like a problem that was
+// found.
 process.on('uncaughtException', error => {
   process.stderr.write(complaint(error, process.argv.includes('--debug')))
   process.exit(exitCode.usage)

@@ -61,7 +61,9 @@ export const modelNames = Object.keys(kinds) as readonly ModelName[]
 /** Each model with the operations that it has. */
 export const modelTexts: readonly (readonly [ModelName, string])[] = modelNames.map(name => [name, kinds[name].text])
 
-/** The first model that has all operations of a history; of two that fit, the one with fewer operations stands first. */
+/**
+ * The first model that has all operations of a history; of two that fit, the one with fewer operations stands first.
+ */
 export function fittingModel(history: History): ModelName {
   const names = [...new Set(history.map(({ name }) => name))]
   const fitting = modelNames.find(model =>

@@ -1,6 +1,6 @@
 /**
- * What the user has to put right: a wrong option, a module that cannot be loaded, a file that is no history. It ends the
- * command with exit code 2 and its message, one line that says what was expected, what came, and what to do.
+ * What the user has to put right: a wrong option, a module that cannot be loaded, a file that is no history. It ends
+ * the command with exit code 2 and its message, one line that says what was expected, what came, and what to do.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -16,7 +16,9 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }
 
-/** Whether the message of an error tells the user all there is: the library refuses what it was given in the same way. */
+/**
+ * Whether the message of an error tells the user all there is: the library refuses what it was given in the same way.
+ */
 export function isUsersFault(error: unknown): boolean {
   return error instanceof UsageError || error instanceof InvariantError || error instanceof DecodeError
 }

@@ -101,7 +101,8 @@ export function checkLaws<T extends AnyCrdt, Op>(
     }
     noteSkips(idle, world)
     count++
-    // A path leads to one history; after it fast-check would try its neighbours. Where all laws are broken, no history tells more.
+    // A path leads to one history; after it fast-check would try its neighbours. Where all laws are broken, no history
+    // tells more.
     return path === '' && left.size > 0
   })
   fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
@@ -124,7 +125,8 @@ function noteSkips(idle: Map<Law, string | undefined>, world: World): void {
 /**
  * Tests a data type against the laws and throws if it breaks one.
  *
- * @throws InvariantError `law` with the law, the timeline and replay options in the message, and the report in `detail`.
+ * @throws InvariantError `law` with the law, the timeline and replay options in the message, and the report in
+ * `detail`.
  *
  * @example
  * ```ts
@@ -251,8 +253,8 @@ function historiesOf(subject: AnySubject, { stepsMax }: CheckOptions) {
 
 // Takes away from a history each step that the fault does not need.
 //
-// The generator's own shrinking drops steps from the front and makes edits simpler, but leaves steps behind the fault. Left
-// out: anything but whole steps.
+// The generator's own shrinking drops steps from the front and makes edits simpler, but leaves steps behind the fault.
+// Left out: anything but whole steps.
 
 /** A history that breaks a law, with what shows it. */
 export interface Fault {
@@ -260,7 +262,9 @@ export interface Fault {
   readonly broken: Broken
 }
 
-/** The fault with as few steps as still break the same law, each tried alone, the last first. O(steps²) runs at most. */
+/**
+ * The fault with as few steps as still break the same law, each tried alone, the last first. O(steps²) runs at most.
+ */
 function trimmed(subject: AnySubject, law: Law, fault: Fault): Fault {
   const { steps } = fault.history
   for (let at = steps.length - 1; at >= 0; at--) {
@@ -284,9 +288,10 @@ export interface HistoryOptions {
   readonly stepsMax?: number
 }
 
-// Two in five histories are rounds of concurrent edits, each followed by a full sync and, half of the time, a compaction. In the
-// rest, about two steps in five are edits; the other steps send deltas (late, duplicated or reordered), exchange states, compact,
-// restart and branch. Half of all histories use causal delivery, which the oracle needs.
+// Two in five histories are rounds of concurrent edits, each followed by a full sync and, half of the time, a
+// compaction. In the rest, about two steps in five are edits; the other steps send deltas (late, duplicated or
+// reordered), exchange states, compact, restart and branch. Half of all histories use causal delivery, which the oracle
+// needs.
 /**
  * Returns a fast-check arbitrary of histories in which three replicas edit, sync, compact, restart and branch.
  *

@@ -37,9 +37,11 @@ export interface ReplicaOptions {
 }
 
 /**
- * Returns commands for `fc.commands`: edits, partitions, syncs, late and duplicate messages, saves, crashes and restarts.
+ * Returns commands for `fc.commands`: edits, partitions, syncs, late and duplicate messages, saves, crashes and
+ * restarts.
  *
- * Each command checks that replicas with the same edits have equal bytes and views and, after causal delivery, match the oracle.
+ * Each command checks that replicas with the same edits have equal bytes and views and, after causal delivery, match
+ * the oracle.
  *
  * @param names The same replica names as in {@link replicaSetup}. Default: west, central and east.
  *
@@ -92,7 +94,9 @@ export function replicaCommands<T extends AnyCrdt, Op>(
   )
   const late = fc.tuple(fc.nat(99), at).map(([number, to]) => arrival(number, to, `message ${number} at ${name(to)}`))
   const saves = at.map(of => command(`${name(of)} saves`, (model, real) => save(model, real, of)))
-  const crashes = at.map(of => command(`${name(of)} crashes`, (model, real) => start(model, real, of, 'starts from its disk'))) // biome-ignore format: one line
+  const crashes = at.map(of =>
+    command(`${name(of)} crashes`, (model, real) => start(model, real, of, 'starts from its disk')),
+  )
   const restarts = at.map(of =>
     command(`${name(of)} restarts`, (model, real) => {
       save(model, real, of)
@@ -104,7 +108,8 @@ export function replicaCommands<T extends AnyCrdt, Op>(
 }
 
 /**
- * Runs random edits, partitions and crashes on replicas, then heals the network and checks that they converge and match the oracle.
+ * Runs random edits, partitions and crashes on replicas, then heals the network and checks that they converge and match
+ * the oracle.
  *
  * @throws InvariantError `law` with the shortest failing run found and its replay options.
  *

@@ -1,8 +1,8 @@
 /**
  * The laws of deltas: small states that together are the whole, in any order, any number of times.
  *
- * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). The laws that they rest on are the
- * ones that js-delta-crdts broke: a context compacted over a gap, a remove that carried no context.
+ * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). The laws that they rest on are
+ * the ones that js-delta-crdts broke: a context compacted over a gap, a remove that carried no context.
  */
 import {
   contextLeq,
@@ -72,7 +72,12 @@ const groups: Law = {
     const group = (points: readonly Point[]) =>
       points.map(({ value }) => value).reduce((sum, value) => merge(type, sum, value))
     const whole = group(deltas)
-    const complaint = sameBytes(trial, merge(type, group(right), group(left)), whole, () => `${names(right)} ⊔ ${names(left)}, and ${names(deltas)}`) // biome-ignore format: one line
+    const complaint = sameBytes(
+      trial,
+      merge(type, group(right), group(left)),
+      whole,
+      () => `${names(right)} ⊔ ${names(left)}, and ${names(deltas)}`,
+    )
     if (complaint !== undefined) return complaint
     return firstOf(trial.replicas, ({ label, value }) => {
       const inGroups = merge(type, merge(type, value, group(left)), group(right))
@@ -93,7 +98,10 @@ const convergence: Law = {
   check: trial => {
     const known = new Map<string, Point>()
     return firstOf(values(trial), point => {
-      const key = [...point.knows].filter(number => trial.world.changes[number]?.delta !== undefined).sort((a, b) => a - b).join() // biome-ignore format: one line
+      const key = [...point.knows]
+        .filter(number => trial.world.changes[number]?.delta !== undefined)
+        .sort((a, b) => a - b)
+        .join()
       const other = known.get(key)
       if (other !== undefined)
         return sameBytes(trial, point.value, other.value, () => `${point.label} and ${other.label}`)
@@ -109,7 +117,8 @@ export const deltaLaws: readonly Law[] = [dots, complete, groups, convergence]
 /** Every version, and the merges of all newest ones in every order. */
 function* values(trial: Trial): IterableIterator<Point> {
   const { verbs, subject, newest } = trial.world
-  for (const { value, knows, column, step } of trial.versions) yield { label: `${trial.world.names[column]} after step ${step}`, value, knows } // biome-ignore format: one line
+  for (const { value, knows, column, step } of trial.versions)
+    yield { label: `${trial.world.names[column]} after step ${step}`, value, knows }
   yield* trial.points
   const knows = new Set(newest.flatMap(version => [...version.knows]))
   for (const [a, b] of pairs(newest)) {
@@ -143,7 +152,12 @@ const diffSuffices: Law = {
     firstOf(pairs(trial.points), ([newer, older]) => {
       const { verbs, subject } = trial.world
       const got = verbs.merge(subject.type, older.value, diffOf(trial, newer, older))
-      return sameBytes(trial, got, trial.merged(older, newer), () => `${older.label} ⊔ diff(${newer.label}, ${older.label}), and ⊔ ${newer.label}`) // biome-ignore format: one line
+      return sameBytes(
+        trial,
+        got,
+        trial.merged(older, newer),
+        () => `${older.label} ⊔ diff(${newer.label}, ${older.label}), and ⊔ ${newer.label}`,
+      )
     }),
 }
 
@@ -158,11 +172,13 @@ const diffMinimal: Law = {
       if (!contextsDisjoint(delta.seen, contextOf(versionOf(older.value.seen))))
         return `${what} claims dots that the receiver has seen`
       if (!contextLeq(delta.seen, newer.value.seen)) return `${what} claims dots that its source has not seen`
-      if (contextLeq(newer.value.seen, older.value.seen) && delta.seen.ids.length > 0) return `${what} is not empty, although the receiver is up to date` // biome-ignore format: one line
+      if (contextLeq(newer.value.seen, older.value.seen) && delta.seen.ids.length > 0)
+        return `${what} is not empty, although the receiver is up to date`
       // Beyond a gap a diff repeats what the reader has: its state follows from the dots that it claims.
       const isGapless = contextLeq(older.value.seen, contextOf(versionOf(older.value.seen)))
       const addsNothing = isGapless && trial.merged(older, newer).state === older.value.state
-      if (addsNothing && delta.state !== subject.type.bottom) return `${what} holds a state that changes nothing: ${trial.form(delta)}` // biome-ignore format: one line
+      if (addsNothing && delta.state !== subject.type.bottom)
+        return `${what} holds a state that changes nothing: ${trial.form(delta)}`
       return undefined
     })
   },

@@ -1,5 +1,6 @@
 /**
- * The laws of engines that cache: what is there may be lost, but it is never another's, never for ever, and never in the way.
+ * The laws of engines that cache: what is there may be lost, but it is never another's, never for ever, and never in
+ * the way.
  */
 import type { CacheEngine } from '../../store/engine-adapter'
 import { inTime } from './engine-strong-laws'

@@ -24,8 +24,8 @@ export interface EngineCheck {
 /**
  * Returns the conformance tests for the capabilities of an engine.
  *
- * Run them one at a time, because faults affect all clients. Each test opens and closes its own clients and leaves new keys and
- * streams on the server. A healthy engine passes all tests in a few seconds.
+ * Run them one at a time, because faults affect all clients. Each test opens and closes its own clients and leaves new
+ * keys and streams on the server. A healthy engine passes all tests in a few seconds.
  *
  * @example
  * ```ts

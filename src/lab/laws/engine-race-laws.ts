@@ -1,5 +1,6 @@
 /**
- * The laws of engines for strong data when many clients are at them at once: one wins, and all can be put into one order.
+ * The laws of engines for strong data when many clients are at them at once: one wins, and all can be put into one
+ * order.
  */
 
 import type { StrongEngine } from '../../store/engine-adapter'

@@ -28,11 +28,11 @@ export interface ExhaustiveReport {
   readonly issue?: { readonly detail: string; readonly history: History<unknown>; readonly timeline: string }
 }
 
-// Enumerates each assignment of edits to three replicas (up to renaming) and each subset of earlier deltas that an author has
-// received. At the end it delivers all deltas, with duplicates, to each replica and to an empty one.
+// Enumerates each assignment of edits to three replicas (up to renaming) and each subset of earlier deltas that an
+// author has received. At the end it delivers all deltas, with duplicates, to each replica and to an empty one.
 /**
- * Runs every execution of a few edits from `ops` on three replicas, in every delivery order, and checks that they converge and match
- * the oracle.
+ * Runs every execution of a few edits from `ops` on three replicas, in every delivery order, and checks that they
+ * converge and match the oracle.
  *
  * @example
  * ```ts

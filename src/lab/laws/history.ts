@@ -1,6 +1,6 @@
 /**
- * Histories of three replicas as plain data. References to deltas and versions are taken modulo their count, so any subsequence is a
- * valid history.
+ * Histories of three replicas as plain data. References to deltas and versions are taken modulo their count, so any
+ * subsequence is a valid history.
  */
 
 /** One step of a history. Replicas are numbered from 0 to 2. */

@@ -1,6 +1,6 @@
 /**
- * Runs a history and keeps every version and change. Visibility is tracked by change numbers, independently of the library's causal
- * contexts.
+ * Runs a history and keeps every version and change. Visibility is tracked by change numbers, independently of the
+ * library's causal contexts.
  */
 import { type CausalContext, contextLeq, contextOf, versionOf } from '../../clocks/causal-context'
 import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
@@ -111,10 +111,25 @@ export function interpret<T extends AnyCrdt, Op>(
   // What the history makes is frozen; what the laws make of it is not, which would take as long as all the rest.
   const verbs = freeze ? freezingVerbs(own) : own
   const empty = (name: string) => verbs.replica(subject.type, name)
-  const start = names.map((name, column) => makeVersion(subject, own, { step: 0, column, value: empty(name), knows: new Set(), isCausal: true })) // biome-ignore format: one line
+  const start = names.map((name, column) =>
+    makeVersion(subject, own, { step: 0, column, value: empty(name), knows: new Set(), isCausal: true }),
+  )
   const { delivery } = history
   const versions = [...start]
-  const run: Run = { subject, names, verbs, delivery, changes: [], versions, newest: start, happenings: [], incarnations: names.map(() => 0), writes: 0, step: 0, horizon: emptyReplicaMap() } // biome-ignore format: one line
+  const run: Run = {
+    subject,
+    names,
+    verbs,
+    delivery,
+    changes: [],
+    versions,
+    newest: start,
+    happenings: [],
+    incarnations: names.map(() => 0),
+    writes: 0,
+    step: 0,
+    horizon: emptyReplicaMap(),
+  }
   const { changes, newest, happenings } = run
   const world: World = { subject, history, names, verbs: own, changes, versions, newest, happenings }
   for (const step of history.steps) {
@@ -232,7 +247,13 @@ function takeAll(run: Run, kind: 'merge' | 'load' | 'diff' | 'ask', from: number
     ask: () => verbs.changesSince(type, source.value, target.value.seen).delta,
   }[kind]()
   const how = { merge: 'all', load: 'the bytes', diff: 'the diff', ask: 'the log' }[kind]
-  put(run, to, verbs.merge(type, target.value, sent), new Set([...target.knows, ...source.knows]), `receives ${how} of ${run.names[from]}`) // biome-ignore format: one line
+  put(
+    run,
+    to,
+    verbs.merge(type, target.value, sent),
+    new Set([...target.knows, ...source.knows]),
+    `receives ${how} of ${run.names[from]}`,
+  )
 }
 
 function takeBranch(run: Run, at: number, reference: number): void {
@@ -285,10 +306,11 @@ export function stampSeen(changes: readonly Change[]): number {
   return Math.max(0, ...changes.map(change => (change.delta === undefined ? 0 : change.stamp)))
 }
 
-// What is causally stable in a world: seen by all replicas, and concurrent with nothing that one of them may still receive.
+// What is causally stable in a world: seen by all replicas, and concurrent with nothing that one of them may still
+// receive.
 //
-// Told from all that happened, which no replica could; so it is the most that a replica may ever compact by. Left out: how
-// replicas learn of it.
+// Told from all that happened, which no replica could; so it is the most that a replica may ever compact by. Left out:
+// how replicas learn of it.
 
 /** A version of a world: what it has seen, by dots and by the numbers of changes. */
 interface Known {

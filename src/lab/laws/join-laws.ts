@@ -1,8 +1,8 @@
 /**
  * The laws of a join-semilattice, on reachable states: what makes replicas agree in whatever order they meet.
  *
- * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3, and Meldkit's stronger demand that
- * what adds nothing gives back the same reference.
+ * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3, and Meldkit's stronger demand
+ * that what adds nothing gives back the same reference.
  */
 import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { firstOf, type Law, pairs, sameBytes } from './law'
@@ -60,7 +60,8 @@ const bottom: Law = {
     return firstOf(trial.points, ({ label, value }) => {
       if (verbs.merge(subject.type, value, nothing(trial)) !== value)
         return `${label} ⊔ the empty delta is a new object`
-      if (join(value.state, empty, contextOf(value), emptyContext(), null) !== value.state) return `${label}: joining bottom returns a new object` // biome-ignore format: one line
+      if (join(value.state, empty, contextOf(value), emptyContext(), null) !== value.state)
+        return `${label}: joining bottom returns a new object`
       const over = verbs.merge(subject.type, fresh(trial), value)
       return sameBytes(trial, over, value, () => `an empty replica ⊔ ${label}, and ${label}`)
     })
@@ -78,9 +79,11 @@ const inflation: Law = {
       const up = verbs.merge(subject.type, before.value, after.value)
       const complaint = sameBytes(trial, up, after.value, what('before ⊔ after, and after'))
       if (complaint !== undefined) return complaint
-      if (verbs.merge(subject.type, after.value, before.value) !== after.value) return what('after ⊔ before is a new object')() // biome-ignore format: one line
+      if (verbs.merge(subject.type, after.value, before.value) !== after.value)
+        return what('after ⊔ before is a new object')()
       const delta = change.delta as AnyDelta
-      if (verbs.merge(subject.type, after.value, delta) !== after.value) return what('after ⊔ its delta is a new object')() // biome-ignore format: one line
+      if (verbs.merge(subject.type, after.value, delta) !== after.value)
+        return what('after ⊔ its delta is a new object')()
       return sameBytes(
         trial,
         verbs.merge(subject.type, before.value, delta),
@@ -98,9 +101,12 @@ const stable: Law = {
     firstOf(pairs(trial.points), ([a, b]) => {
       const both = trial.merged(a, b)
       const addsNothing = [...b.knows].every(number => a.knows.has(number) || !isEffective(trial, number))
-      if ((both === a.value) !== addsNothing) return `${a.label} ⊔ ${b.label} is ${addsNothing ? 'a new object, although it adds nothing' : 'the same object, although it adds something'}` // biome-ignore format: one line
-      if (both.state !== a.value.state && trial.form(both) === trial.form(a.value)) return `${a.label} ⊔ ${b.label} has an equal state that is a new object` // biome-ignore format: one line
-      if (joinInto(trial, both, b.value) !== both.state) return `join returns a new object when ${b.label} is joined again into ${a.label} ⊔ ${b.label}` // biome-ignore format: one line
+      if ((both === a.value) !== addsNothing)
+        return `${a.label} ⊔ ${b.label} is ${addsNothing ? 'a new object, although it adds nothing' : 'the same object, although it adds something'}`
+      if (both.state !== a.value.state && trial.form(both) === trial.form(a.value))
+        return `${a.label} ⊔ ${b.label} has an equal state that is a new object`
+      if (joinInto(trial, both, b.value) !== both.state)
+        return `join returns a new object when ${b.label} is joined again into ${a.label} ⊔ ${b.label}`
       return undefined
     }),
 }

@@ -30,7 +30,9 @@ export function* pairs<Item>(items: readonly Item[]): IterableIterator<readonly 
   for (const a of items) for (const b of items) if (a !== b) yield [a, b]
 }
 
-/** Complains unless two values encode to the same bytes; then their views are equal too, or there is something wrong. */
+/**
+ * Complains unless two values encode to the same bytes; then their views are equal too, or there is something wrong.
+ */
 export function sameBytes(trial: Trial, a: AnyDelta, b: AnyDelta, what: () => string): string | undefined {
   if (a === b) return undefined
   // A group of changes names removals among its own dots, which a state does not keep.

@@ -114,8 +114,8 @@ const otherNames: readonly string[] = ['~kilo', '~lima', '~mike']
 
 // The law of compaction: what goes is missed nowhere.
 //
-// That a compaction is a change like any other, which converges, is what the other laws say of it: histories have it as a
-// step.
+// That a compaction is a change like any other, which converges, is what the other laws say of it: histories have it as
+// a step.
 
 /** The law of compaction. */
 const compaction: Law = {

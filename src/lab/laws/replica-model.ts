@@ -1,8 +1,8 @@
 /**
  * Replicas under commands, and the model beside them: who has seen which edits, and what must then be shown.
  *
- * The model counts edits by number and never asks the library what was seen, so both can be compared. Left out: the laws;
- * here replicas only have to agree, and to show what the oracle says.
+ * The model counts edits by number and never asks the library what was seen, so both can be compared. Left out: the
+ * laws; here replicas only have to agree, and to show what the oracle says.
  */
 
 import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
@@ -217,7 +217,10 @@ function heldBy({ knows, idle }: ReplicaModel, { replicas, subject, verbs }: Rep
   }
 }
 
-/** Whether each edit came after all that its author had seen, all the way back: beyond gaps an oracle has nothing to say. */
+/**
+ * Whether each edit came after all that its author had seen, all the way back: beyond gaps an oracle has nothing to
+ * say.
+ */
 function isCausal({ writes, idle, loose }: ReplicaModel, knows: ReadonlySet<number>): boolean {
   return [...knows].every(number => {
     const { saw } = writes[number] as Write<unknown>

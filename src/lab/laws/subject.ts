@@ -21,8 +21,8 @@ export interface Subject<T extends AnyCrdt, Op> {
   /** Formats an edit for the timeline. Default: JSON. */
   show?(op: Op): string
   /**
-   * Returns the expected view of a replica that has seen exactly these edits, listed in creation order. Without an oracle, replicas
-   * only have to agree.
+   * Returns the expected view of a replica that has seen exactly these edits, listed in creation order. Without an
+   * oracle, replicas only have to agree.
    */
   oracle?(writes: readonly Write<Op>[]): unknown
   /** Converts a view to plain data for comparison. Default: `plainOf`. */

@@ -29,7 +29,10 @@ export interface Trial {
   readonly replicas: readonly Point[]
   /** All distinct versions. */
   readonly versions: readonly Version[]
-  /** Returns the canonical bytes as text. `view` does the same for the plain view, and `form` for the JSON of the state alone. */
+  /**
+   * Returns the canonical bytes as text. `view` does the same for the plain view, and `form` for the JSON of the state
+   * alone.
+   */
   bytes(value: AnyDelta): string
   view(value: AnyDelta): string
   form(value: AnyDelta): string

@@ -1,6 +1,6 @@
 /**
- * The core functions that the laws call, with erased types. `leq`, `equal` and `select` are omitted because they only inspect
- * results.
+ * The core functions that the laws call, with erased types. `leq`, `equal` and `select` are omitted because they only
+ * inspect results.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 import type { VersionVector } from '../../clocks/version-vector'
@@ -93,8 +93,8 @@ export function freezingVerbs(verbs: Verbs): Verbs {
 }
 
 /**
- * A function that freezes values to any depth, each object once. The log of a replica stays as it is: versions share its
- * last chunk and append to it beyond each other's lengths.
+ * A function that freezes values to any depth, each object once. The log of a replica stays as it is: versions share
+ * its last chunk and append to it beyond each other's lengths.
  */
 function deepFreezer(): <Value>(value: Value) => Value {
   const known = new WeakSet<object>()

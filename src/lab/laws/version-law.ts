@@ -24,7 +24,8 @@ import { type Program, type RowEdit, type VersionPair, versionPairs } from './ve
 import { textOfBytes } from './view-text'
 
 /**
- * Checks that a type can be added to a schema, or removed from it, while other versions keep running. It is not part of {@link laws}.
+ * Checks that a type can be added to a schema, or removed from it, while other versions keep running. It is not part of
+ * {@link laws}.
  *
  * @example
  * ```ts

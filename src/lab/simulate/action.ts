@@ -198,7 +198,15 @@ function swizzle(world: World, { clog, unclog, forUs }: ActionOf<'swizzle-clog'>
     for (let i = 0; i < world.size; i++) {
       if (i !== node.index) paths.push(node.index * world.size + i, i * world.size + node.index)
     }
-    const fault = { kind: 'swizzle-clog', cuts: [], clogs: paths, untilUs: world.now + Math.floor(to), node: -1, tookEffect: false, isOver: false } // biome-ignore format: one line
+    const fault = {
+      kind: 'swizzle-clog',
+      cuts: [],
+      clogs: paths,
+      untilUs: world.now + Math.floor(to),
+      node: -1,
+      tookEffect: false,
+      isOver: false,
+    }
     enqueue(world.queue, world.now + from, entryKind.begin, -1, -1, 0, fault)
   })
 }
@@ -206,7 +214,8 @@ function swizzle(world: World, { clog, unclog, forUs }: ActionOf<'swizzle-clog'>
 function traceFault(world: World, action: Action): void {
   if (world.trace === undefined || action.kind === 'request') return
   const { atUs, kind, ...rest } = action
-  const nodes = 'node' in action ? [action.node] : 'side' in action ? action.side : 'from' in action ? [action.from, action.to] : [] // biome-ignore format: one line
+  const nodes =
+    'node' in action ? [action.node] : 'side' in action ? action.side : 'from' in action ? [action.from, action.to] : []
   const text = JSON.stringify(rest)
   const until = 'forUs' in action ? { untilUs: world.now + action.forUs } : {}
   world.trace.push({ step: world.steps, atUs: world.now, kind: 'fault', fault: kind, text, nodes, ...until })

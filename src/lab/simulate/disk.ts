@@ -16,7 +16,15 @@ export function write(world: World, node: NodeCell, token: number, key: string, 
   if (armed !== undefined && armed.untilUs >= world.now) {
     node.armed = undefined
     // Before the disk is done, and before anything that was promised meanwhile has got far.
-    enqueue(world.queue, world.now + 1 + (bits % Math.max(1, at - world.now)), entryKind.strike, node.index, -1, node.life, armed) // biome-ignore format: one line
+    enqueue(
+      world.queue,
+      world.now + 1 + (bits % Math.max(1, at - world.now)),
+      entryKind.strike,
+      node.index,
+      -1,
+      node.life,
+      armed,
+    )
   }
   enqueue(world.queue, at, entryKind.persisted, node.index, -1, node.life, undefined)
   if (world.trace === undefined) return

@@ -16,7 +16,8 @@ const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', '
 /**
  * Generates the schedule of faults and client requests for a seed.
  *
- * @throws InvariantError `argument` if the seed is not a non-negative safe integer, or the scenario does not have 1 to 16 nodes.
+ * @throws InvariantError `argument` if the seed is not a non-negative safe integer, or the scenario does not have 1 to
+ * 16 nodes.
  *
  * @example
  * ```ts
@@ -126,7 +127,7 @@ function drawRequests(
   const retriesOf = () => (!mayRetry ? 0 : mayAbandon ? draw.below(3) : 1000)
   const ask = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
     const made = draw.with((random: Random) => request(random, number))
-    actions.push({ atUs, kind: 'request', client, to: `n${1 + draw.below(nodes)}`, request: made, retries, patienceUs }) // biome-ignore format: one line
+    actions.push({ atUs, kind: 'request', client, to: `n${1 + draw.below(nodes)}`, request: made, retries, patienceUs })
   }
   const patienceUs = mayRetry || mayAbandon ? timeoutMs * 1000 : 1e12
   for (let i = 0; i < operations; i++) ask(i % clients, fromUs + draw.below(lengthUs), i, retriesOf(), patienceUs)

@@ -87,11 +87,14 @@ export const allFaults: readonly FaultKind[] = /* @__PURE__ */ faultNames.filter
   kind => kind !== 'truncated-log' && kind !== 'clone',
 )
 
-/** Faults that change who takes part, or break the promise of a disk or an id: only for protocols that provide for them. */
+/**
+ * Faults that change who takes part, or break the promise of a disk or an id: only for protocols that provide for them.
+ */
 const risky: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'join', 'leave', 'replace']
 
 /**
- * The default faults of a scenario: all except membership changes and the loss of persisted data, which no fixed quorum survives.
+ * The default faults of a scenario: all except membership changes and the loss of persisted data, which no fixed quorum
+ * survives.
  *
  * @example
  * ```ts

@@ -1,5 +1,6 @@
 /**
- * A whole scenario for a data type: the reference protocol, random edits and reads, and what strong eventual consistency asks.
+ * A whole scenario for a data type: the reference protocol, random edits and reads, and what strong eventual
+ * consistency asks.
  *
  * Left out: whether what replicas agree on is right. For that there are oracles, see `laws/`.
  */
@@ -32,13 +33,15 @@ export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions
   readonly name: string
   /** The data type to test. */
   readonly type: T
-  /** A short list of JSON edits to pick from at random, or a function that generates the edit for an operation number. */
+  /**
+   * A short list of JSON edits to pick from at random, or a function that generates the edit for an operation number.
+   */
   readonly edits: readonly Op[] | ((random: Random, number: number) => Draw<Op>)
 }
 
 /**
- * Options of {@link gossipScenario}, as in {@link Scenario}, {@link Workload} and {@link GossipOptions}. Here `faults` defaults to
- * `allFaults`.
+ * Options of {@link gossipScenario}, as in {@link Scenario}, {@link Workload} and {@link GossipOptions}. Here `faults`
+ * defaults to `allFaults`.
  */
 export interface GossipScenarioOptions
   extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
@@ -64,11 +67,11 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
 const forging: readonly FaultKind[] = dataLossFaults
 
 /**
- * Creates a scenario that checks that a data type converges under faults, with random edits and reads on the {@link gossip}
- * protocol.
+ * Creates a scenario that checks that a data type converges under faults, with random edits and reads on the
+ * {@link gossip} protocol.
  *
- * With `incarnation: 'kept'` and one of `dataLossFaults`, there is no check after each step, and nodes need not converge once a fork
- * is detected.
+ * With `incarnation: 'kept'` and one of `dataLossFaults`, there is no check after each step, and nodes need not
+ * converge once a fork is detected.
  *
  * @example
  * ```ts
@@ -132,7 +135,8 @@ function present<Fields extends object>(fields: Fields): { [Name in keyof Fields
   return Object.fromEntries(given) as { [Name in keyof Fields]?: NonNullable<Fields[Name]> }
 }
 
-// What strong eventual consistency asks of gossiping nodes: equal dots, equal bytes, equal views; and in the end equal dots.
+// What strong eventual consistency asks of gossiping nodes: equal dots, equal bytes, equal views; and in the end equal
+// dots.
 //
 // Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), definition 2.3.
 
@@ -158,8 +162,8 @@ export interface Convergence<T extends AnyCrdt> {
 }
 
 /**
- * The checks for a type whose views `plain` makes comparable. `of`: which version of a node counts; where an id outlives a
- * crash, only what was durable, since the dots of what was not are given again.
+ * The checks for a type whose views `plain` makes comparable. `of`: which version of a node counts; where an id
+ * outlives a crash, only what was durable, since the dots of what was not are given again.
  */
 function convergence<T extends AnyCrdt>(
   type: T,

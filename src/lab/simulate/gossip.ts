@@ -1,9 +1,10 @@
 /**
  * The reference protocol: every node holds a replica, and sends all of it to a peer again and again.
  *
- * The least that makes replicas of any data type agree, with everything done in the right order: an edit is persisted before
- * it is answered, read or sent; one write is under way at a time; a node that may have lost something comes back under a new
- * replica id. Left out: thrift. A node that sends states where deltas would do is easy to trust and costs a lot.
+ * The least that makes replicas of any data type agree, with everything done in the right order: an edit is persisted
+ * before it is answered, read or sent; one write is under way at a time; a node that may have lost something comes back
+ * under a new replica id. Left out: thrift. A node that sends states where deltas would do is easy to trust and costs a
+ * lot.
  *
  * Source: Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3, push.
  */
@@ -43,8 +44,8 @@ export interface GossipOptions<T extends AnyCrdt, Op> {
   /** Send to one random peer or to all peers. Default: `one`. */
   readonly to?: 'one' | 'all'
   /**
-   * `fresh` uses a new replica id at every start. `kept` reuses the id unless a record is damaged, which is unsafe if a disk loses
-   * data. Default: `fresh`.
+   * `fresh` uses a new replica id at every start. `kept` reuses the id unless a record is damaged, which is unsafe if a
+   * disk loses data. Default: `fresh`.
    */
   readonly incarnation?: 'fresh' | 'kept'
   /** Converts a view to plain data. Default: `plainOf`. */
@@ -60,14 +61,15 @@ export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
   GossipRecord
 >
 
-// Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3. We merge states instead of
-// comparing them, so versions need no order.
+// Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3. We merge states
+// instead of comparing them, so versions need no order.
 /**
- * Creates an anti-entropy protocol for any data type, in which each node periodically sends its whole replica to a peer.
+ * Creates an anti-entropy protocol for any data type, in which each node periodically sends its whole replica to a
+ * peer.
  *
- * An acknowledged edit is on one node's disk. It survives a crash, but survives the loss of that disk only once it has been sent.
- * Retries are deduplicated per node only: another node applies the edit again. Likewise, an edit that fails on one node may already
- * have succeeded on another.
+ * An acknowledged edit is on one node's disk. It survives a crash, but survives the loss of that disk only once it has
+ * been sent. Retries are deduplicated per node only: another node applies the edit again. Likewise, an edit that fails
+ * on one node may already have succeeded on another.
  *
  * @throws InvariantError `replica-id` if a node's name is not a valid replica id.
  *

@@ -1,5 +1,6 @@
 /**
- * A deterministic simulator that runs protocols under faults. Every run is reproducible from its seed, and failures are shrunk.
+ * A deterministic simulator that runs protocols under faults. Every run is reproducible from its seed, and failures are
+ * shrunk.
  *
  * @packageDocumentation
  */

@@ -1,5 +1,6 @@
 /**
- * Random numbers by name instead of by turn: the same seed, stream and number give the same bits, whatever else was drawn.
+ * Random numbers by name instead of by turn: the same seed, stream and number give the same bits, whatever else was
+ * drawn.
  *
  * So what befalls one message does not depend on how many others were sent before it. For everything that is drawn in a
  * row, `base/random` is the generator.

@@ -1,5 +1,6 @@
 /**
- * The network: what becomes of a message between two nodes. Paths may be cut or clogged; a message has a fate of its own.
+ * The network: what becomes of a message between two nodes. Paths may be cut or clogged; a message has a fate of its
+ * own.
  */
 
 import type { FaultKind } from './fault'

@@ -1,5 +1,6 @@
 /**
- * What happens when the faults stop: first a random quorum is healed and must answer alone, then all are and must settle.
+ * What happens when the faults stop: first a random quorum is healed and must answer alone, then all are and must
+ * settle.
  */
 import { limitPatience } from './client'
 import { randomBits } from './keyed-random'
@@ -76,7 +77,10 @@ export function isSettled(world: World, isIdle: boolean): boolean {
   if (world.openOperations > 0) {
     if (!isSpent) return false
     const who = world.isWhole ? 'the nodes' : `the core of ${world.core.join(', ')}`
-    fail(world, { kind: 'settle', text: `After all faults had stopped, ${who} left ${world.openOperations} operations unanswered: ${why()}.` }) // biome-ignore format: one line
+    fail(world, {
+      kind: 'settle',
+      text: `After all faults had stopped, ${who} left ${world.openOperations} operations unanswered: ${why()}.`,
+    })
     return true
   }
   if (!world.isWhole) {

@@ -1,5 +1,6 @@
 /**
- * A run as text, for a terminal or the message of a failing test: a column for each client and node, a line for each moment.
+ * A run as text, for a terminal or the message of a failing test: a column for each client and node, a line for each
+ * moment.
  */
 import { escapeControls } from '../../core/base/escape'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
@@ -14,11 +15,11 @@ const linesAtEnd = 140
 
 // O(n log n) in the number of trace entries.
 /**
- * Formats a run as a text timeline, with one column per client and node. Needs a run with `{ trace: true }`; otherwise returns only
- * the summary.
+ * Formats a run as a text timeline, with one column per client and node. Needs a run with `{ trace: true }`; otherwise
+ * returns only the summary.
  *
- * `→ n2: query` is a sent message, `n1: query` a received one, and `✗` a lost one. `[1]` marks the first operation of a violation.
- * Long runs and long texts are abbreviated.
+ * `→ n2: query` is a sent message, `n1: query` a received one, and `✗` a lost one. `[1]` marks the first operation of a
+ * violation. Long runs and long texts are abbreviated.
  *
  * @example
  * ```ts
@@ -64,9 +65,14 @@ function table(layout: Layout): readonly string[] {
   const [startLines, endLines] = [start, end].map(part => part.flatMap(row => linesOf(layout, row, marks)))
   const all = [...startLines!, ...endLines!]
   const timeWidth = Math.max(...all.map(({ time }) => time.length))
-  const widths = names.map((name, lane) => Math.max(name.length, ...all.map(({ cells }) => Math.min(most, cells?.get(lane)?.length ?? 1)))) // biome-ignore format: one line
+  const widths = names.map((name, lane) =>
+    Math.max(name.length, ...all.map(({ cells }) => Math.min(most, cells?.get(lane)?.length ?? 1))),
+  )
   const print = ({ time, cells, across }: Line) => {
-    const parts = across !== undefined ? [across] : widths.map((width, lane) => cutText(cells?.get(lane) ?? '·', most).padEnd(width)) // biome-ignore format: one line
+    const parts =
+      across !== undefined
+        ? [across]
+        : widths.map((width, lane) => cutText(cells?.get(lane) ?? '·', most).padEnd(width))
     return [time.padStart(timeWidth + 1), ...parts].join('  ').replace(/[ ·]+$/, '')
   }
   const title = [' '.repeat(timeWidth + 1), ...names.map((name, lane) => name.padEnd(widths[lane]!))]
@@ -99,7 +105,7 @@ function cellsOf({ lanes }: Layout, entries: readonly TraceEntry[], marks: Reado
   for (const entry of entries) {
     const node = lanes.ofNode(entry.node ?? '')
     if (entry.kind === 'request')
-      add(lanes.ofClient(entry.client), `${marks.get(entry.operation) ?? ''}${plainWords(entry.text)} → ${entry.to}`) // biome-ignore format: one line
+      add(lanes.ofClient(entry.client), `${marks.get(entry.operation) ?? ''}${plainWords(entry.text)} → ${entry.to}`)
     else if (entry.kind === 'reply') add(lanes.ofClient(entry.client), `${entry.node ?? ''}: ${plainWords(entry.text)}`)
     else if (entry.kind === 'deliver') add(node, `${entry.from}: ${entryWords(entry)}`)
     else if (entry.kind === 'drop' && node >= 0) add(node, `✗ ${entry.from}: ${entry.why}`)

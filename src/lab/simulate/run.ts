@@ -59,13 +59,25 @@ export type TraceEntry = {
   | { readonly kind: 'drop'; readonly from: string; readonly message: number; readonly why: string }
   | { readonly kind: 'timer'; readonly timer: string }
   /** A client sends or retries a request. `asked` marks its arrival at the node, and `answer` the node's reply. */
-  | { readonly kind: 'request'; readonly client: string; readonly to: string; readonly operation: string; readonly text: string } // biome-ignore format: one line
+  | {
+      readonly kind: 'request'
+      readonly client: string
+      readonly to: string
+      readonly operation: string
+      readonly text: string
+    }
   | { readonly kind: 'asked' | 'answer'; readonly operation: string }
   /** The reply reaches the client. */
   | { readonly kind: 'reply'; readonly client: string; readonly operation: string; readonly text: string }
   | { readonly kind: 'persist' | 'persisted'; readonly token: number; readonly text: string }
   /** A fault starts on `nodes`. `untilUs` is its end, if it has a duration. */
-  | { readonly kind: 'fault'; readonly fault: FaultKind; readonly text: string; readonly nodes: readonly string[]; readonly untilUs?: number } // biome-ignore format: one line
+  | {
+      readonly kind: 'fault'
+      readonly fault: FaultKind
+      readonly text: string
+      readonly nodes: readonly string[]
+      readonly untilUs?: number
+    }
   | { readonly kind: 'start'; readonly text: string }
   | { readonly kind: 'stop'; readonly text: string }
   | { readonly kind: 'members'; readonly members: readonly string[] }

@@ -14,7 +14,10 @@ export interface Scenario<State, Message = unknown, Request = unknown, Reply = u
   /** The name of the scenario in reports. */
   readonly name: string
   readonly protocol: Protocol<State, Message, Request, Reply, Stored>
-  /** The number of initial nodes, from 1 to 16, named `n1`, `n2` and so on. Nodes that join get the next numbers. Default: 3. */
+  /**
+   * The number of initial nodes, from 1 to 16, named `n1`, `n2` and so on. Nodes that join get the next numbers.
+   * Default: 3.
+   */
   readonly nodes?: number
   readonly workload?: Workload<Request, Reply>
   /** The kinds of faults that may occur. Default: `usualFaults`. */
@@ -26,19 +29,24 @@ export interface Scenario<State, Message = unknown, Request = unknown, Reply = u
   /** The message codec. Required for the `corruption` fault, in which `decode` must reject a flipped bit. */
   readonly wire?: Wire<Message>
   /**
-   * An invariant, checked after every step of a node. Returns an error message, or undefined if it holds. `atUs` is the true time in
-   * microseconds.
+   * An invariant, checked after every step of a node. Returns an error message, or undefined if it holds. `atUs` is the
+   * true time in microseconds.
    */
   readonly always?: (cluster: Cluster<State>, stepped: string, atUs: number) => string | undefined
   /** Checks the clients' history at the end of a run, typically with a checker from `meldkit/check`. */
   readonly check?: (history: History) => Verdict
-  /** A condition that must eventually hold after the faults stop. Returns an error message, or undefined once it holds. */
+  /**
+   * A condition that must eventually hold after the faults stop. Returns an error message, or undefined once it holds.
+   */
   readonly settled?: (cluster: Cluster<State>, history: History) => string | undefined
   /** The number of connected nodes that must be enough to answer every request. Default: a majority. */
   readonly coreNodes?: number
   /** Allows `unknown` replies to requests sent after the faults have stopped. Default: false. */
   readonly mayBeUnknown?: boolean
-  /** The number of steps after the faults stop within which all requests must be answered and `settled` must hold. Default: 20,000. */
+  /**
+   * The number of steps after the faults stop within which all requests must be answered and `settled` must hold.
+   * Default: 20,000.
+   */
   readonly settleSteps?: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * Schedules as plain JSON. The fate of a message follows from the seed, its path and its number on that path, so removing an action
- * does not affect unrelated messages. This makes schedules shrinkable.
+ * Schedules as plain JSON. The fate of a message follows from the seed, its path and its number on that path, so
+ * removing an action does not affect unrelated messages. This makes schedules shrinkable.
  */
 import type { FaultKind } from './fault'
 
@@ -13,7 +13,10 @@ export interface Schedule {
   /** The actions, sorted by time. */
   readonly actions: readonly Action[]
   readonly rates: Rates
-  /** The fates of individual messages, by names such as `n1>n2#5`. If present, all other messages are delivered normally. */
+  /**
+   * The fates of individual messages, by names such as `n1>n2#5`. If present, all other messages are delivered
+   * normally.
+   */
   readonly fates?: Readonly<Record<string, Fate>>
 }
 
@@ -54,13 +57,23 @@ export type Action = { readonly atUs: number } & (
       readonly patienceUs: number
     }
   | { readonly kind: 'clog'; readonly from: string; readonly to: string; readonly forUs: number }
-  | { readonly kind: 'swizzle-clog'; readonly clog: readonly string[]; readonly unclog: readonly string[]; readonly forUs: number } // biome-ignore format: one line
+  | {
+      readonly kind: 'swizzle-clog'
+      readonly clog: readonly string[]
+      readonly unclog: readonly string[]
+      readonly forUs: number
+    }
   | { readonly kind: 'partition' | 'one-way'; readonly side: readonly string[]; readonly forUs: number }
   | { readonly kind: 'ring'; readonly order: readonly string[]; readonly forUs: number }
   | { readonly kind: 'bridge'; readonly side: readonly string[]; readonly over: string; readonly forUs: number }
   | { readonly kind: 'isolation' | 'pause' | 'slow' | 'freeze'; readonly node: string; readonly forUs: number }
   | { readonly kind: 'crash' | 'lost-write' | 'torn-write'; readonly node: string; readonly forUs: number }
-  | { readonly kind: 'rollback' | 'truncated-log' | 'clone'; readonly node: string; readonly forUs: number; readonly backUs: number } // biome-ignore format: one line
+  | {
+      readonly kind: 'rollback' | 'truncated-log' | 'clone'
+      readonly node: string
+      readonly forUs: number
+      readonly backUs: number
+    }
   | { readonly kind: 'amnesia-same-id' | 'amnesia-new-id'; readonly node: string; readonly forUs: number }
   | { readonly kind: 'skew' | 'jump'; readonly node: string; readonly byMs: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number }

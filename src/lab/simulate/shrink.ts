@@ -1,8 +1,8 @@
 /**
  * Shrinks a failing schedule to the few actions and message faults that matter.
  *
- * @see Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (IEEE TSE 2002). We remove halves, then quarters,
- * down to single items, skip complements, and bound the number of tries.
+ * @see Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (IEEE TSE 2002). We remove halves, then
+ * quarters, down to single items, skip complements, and bound the number of tries.
  */
 
 import type { Problem } from './run'

@@ -93,8 +93,8 @@ export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): 
 /**
  * Runs a scenario like {@link simulate}, but throws if a seed fails. Use it in tests.
  *
- * @throws InvariantError `simulation` with the problem, the shortest timeline and the seed in the message, and the report in
- * `detail`.
+ * @throws InvariantError `simulation` with the problem, the shortest timeline and the seed in the message, and the
+ * report in `detail`.
  *
  * @example
  * ```ts

@@ -62,7 +62,9 @@ function copySvg(
     )
   const start = y === undefined ? '' : `M${x} ${y}l${side * 40} 13`
   const label = (at: number, row: number) => `<text class="far" x="${at}" y="${row}">#${number}</text>`
-  const texts = (y === undefined ? '' : label(x + side * 46 - (side < 0 ? 20 : 0), y + 22)) + label(away - side * 52 - (side < 0 ? 0 : 20), end - 14) // biome-ignore format: one line
+  const texts =
+    (y === undefined ? '' : label(x + side * 46 - (side < 0 ? 20 : 0), y + 22)) +
+    label(away - side * 52 - (side < 0 ? 0 : 20), end - 14)
   return path(`${start}M${away - side * 45} ${end - 14}L${tip} ${end}`) + texts
 }
 
@@ -72,7 +74,10 @@ function stopped(fate: 'lost' | 'damaged', [x, y]: Point, [away, end]: Point, si
   const near = end - y < 30 || end - y > arrowMax
   const [crossX, crossY] = near && end - y < 30 ? [x + side * 58, y + 15] : [away - side * 22, end]
   const start = end - y > arrowMax ? `M${crossX - side * 30} ${crossY - 10}` : `M${x} ${y}`
-  const way = fate === 'lost' ? `L${crossX} ${crossY}` : `L${crossX - side * 22} ${crossY - 5}l${side * 5} -5l${side * 4} 9l${side * 5} -9l${side * 8} 10` // biome-ignore format: one line
+  const way =
+    fate === 'lost'
+      ? `L${crossX} ${crossY}`
+      : `L${crossX - side * 22} ${crossY - 5}l${side * 5} -5l${side * 4} 9l${side * 5} -9l${side * 8} 10`
   return `${start}${way}M${crossX - 4} ${crossY - 4}l8 8m0 -8l-8 8`
 }
 
@@ -106,18 +111,22 @@ export function operationPiece(
   const end = yOf(operation.end ?? attempts.at(-1)?.left ?? first)
   const wait = Math.max(16, next - end - 22)
   const lines = [...attempts.map(part => askSvg(layout, part, x)), ...answers.map(part => answerSvg(layout, part, x))]
-  const label = (y: number, words: string) => `<text x="${x + 13}" y="${y + 4}">${escapeHtml(cutText(words, lane.characters))}</text>` // biome-ignore format: one line
+  const label = (y: number, words: string) =>
+    `<text x="${x + 13}" y="${y + 4}">${escapeHtml(cutText(words, lane.characters))}</text>`
   const again = attempts.slice(1).map(({ left }) => label(yOf(left), 'retries'))
   const answer = told === undefined ? '' : label(end === top ? end + 12 : end, `→ ${plainWords(told)}`)
   const tail =
     operation.end === undefined ? `<rect class="tail" x="${x - 6}" y="${end + 6}" width="12" height="${wait}"/>` : ''
-  const mark = illegal === 0 ? '' : `<circle cx="${x}" cy="${top}" r="9"/><text class="mark" x="${x}" y="${top + 4}">${illegal}</text>` // biome-ignore format: one line
+  const mark =
+    illegal === 0
+      ? ''
+      : `<circle cx="${x}" cy="${top}" r="9"/><text class="mark" x="${x}" y="${top + 4}">${illegal}</text>`
   const title = `${client}: ${text}\n${told === undefined ? 'never answered' : `→ ${told}`}`
   const shared = lane.names.length > 1 ? `${client}: ` : ''
   return {
     id: illegal === 0 ? `o${number}` : `bad${illegal}`,
     className: illegal === 0 ? 'o' : 'o bad',
-    inner: `<title>${escapeHtml(cutText(title, titleMax))}</title>${lines.join('')}<rect x="${x - 6}" y="${top - 6}" width="12" height="${end - top + 12}" rx="3"/>${tail}${label(top, shared + text)}${again.join('')}${answer}${mark}`, // biome-ignore format: one line
+    inner: `<title>${escapeHtml(cutText(title, titleMax))}</title>${lines.join('')}<rect x="${x - 6}" y="${top - 6}" width="12" height="${end - top + 12}" rx="3"/>${tail}${label(top, shared + text)}${again.join('')}${answer}${mark}`,
     top: Math.min(top, ...rows.map(yOf)) - 12,
     bottom: Math.max(end + (operation.end === undefined ? wait : 18), ...rows.map(yOf)),
   }
@@ -151,7 +160,7 @@ export function stretchPiece(layout: Layout, { look, lane, wall, from, to, text 
   return {
     id: `f${number}`,
     className: `f ${look}`,
-    inner: `<title>${escapeHtml(cutText(text, titleMax))}</title><rect class="under" ${size} rx="2"/><rect ${size} rx="2" fill="url(#p-${look})"/>`, // biome-ignore format: one line
+    inner: `<title>${escapeHtml(cutText(text, titleMax))}</title><rect class="under" ${size} rx="2"/><rect ${size} rx="2" fill="url(#p-${look})"/>`,
     top,
     bottom,
   }

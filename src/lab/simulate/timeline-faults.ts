@@ -42,8 +42,11 @@ export function stretchesOf(layout: Layout): readonly Stretch[] {
       const look = looks[entry.fault]
       if (look === undefined) continue
       const to = Math.max(row, Math.min(calm, layout.rowAt(entry.untilUs)))
-      if (ofNetwork.includes(look)) found.push(...walls(layout, entry, found, { look, from: row, to, text: entryWords(entry) })) // biome-ignore format: one line
-      else for (const name of entry.nodes) found.push({ look, lane: layout.lanes.ofNode(name), from: row, to, text: entryWords(entry) }) // biome-ignore format: one line
+      if (ofNetwork.includes(look))
+        found.push(...walls(layout, entry, found, { look, from: row, to, text: entryWords(entry) }))
+      else
+        for (const name of entry.nodes)
+          found.push({ look, lane: layout.lanes.ofNode(name), from: row, to, text: entryWords(entry) })
     }
   }
   return found.filter(({ lane }) => lane >= 0).sort((a, b) => a.from - b.from)
@@ -70,7 +73,10 @@ function downTimes({ rows, lanes }: Layout): readonly Stretch[] {
   return found
 }
 
-/** A wall wherever the fault's side ends; if all nodes are on it, between all of them. Nothing parts a bridge from others. */
+/**
+ * A wall wherever the fault's side ends; if all nodes are on it, between all of them. Nothing parts a bridge from
+ * others.
+ */
 function walls(
   { lanes }: Layout,
   { nodes: side, text }: { readonly nodes: readonly string[]; readonly text: string },

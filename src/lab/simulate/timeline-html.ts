@@ -13,12 +13,13 @@ import { type MessagePath, messagesOf } from './timeline-messages'
 import { type ClientOperation, operationsOf } from './timeline-operations'
 import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
 
-// O(n log n) in the number of entries; about 150 bytes per entry. The output is deterministic and follows the reader's color scheme.
+// O(n log n) in the number of entries; about 150 bytes per entry. The output is deterministic and follows the reader's
+// color scheme.
 /**
  * Renders a run as a self-contained HTML timeline, with clients and nodes as columns and messages as arrows.
  *
- * Needs a run with `{ trace: true }`; otherwise the page shows only the clients' history. Above 12,000 trace entries, it shows the
- * part around the problem.
+ * Needs a run with `{ trace: true }`; otherwise the page shows only the clients' history. Above 12,000 trace entries,
+ * it shows the part around the problem.
  *
  * @example
  * ```ts
@@ -101,13 +102,16 @@ function factsOf({ schedule, steps, messages, endUs, history, hash }: Run): stri
 
 /** The faults that took effect, and what was noted, with how often. */
 function faultsHtml({ faults, notes }: Run): string {
-  const chip = (name: string, count: number, title: string, tag: string) => `<li title="${escapeHtml(title)}">${tag === 'b' ? `<b>${escapeHtml(name)}</b>` : escapeHtml(name)} ${numberText(count)}</li>` // biome-ignore format: one line
+  const chip = (name: string, count: number, title: string, tag: string) =>
+    `<li title="${escapeHtml(title)}">${tag === 'b' ? `<b>${escapeHtml(name)}</b>` : escapeHtml(name)} ${numberText(count)}</li>`
   const effective = Object.entries(faults).filter(([, count]) => count > 0)
   const chips = [
     ...effective.map(([kind, count]) => chip(kind, count, faultKinds[kind as FaultKind] ?? '', 'b')),
     ...Object.entries(notes).map(([note, count]) => chip(note, count, 'noted by a node', 'span')),
   ]
-  return chips.length === 0 ? '<p class="note">No fault took effect.</p>' : `<ul class="chips" aria-label="Faults that took effect, and notes">${chips.join('')}</ul>` // biome-ignore format: one line
+  return chips.length === 0
+    ? '<p class="note">No fault took effect.</p>'
+    : `<ul class="chips" aria-label="Faults that took effect, and notes">${chips.join('')}</ul>`
 }
 
 function repeatHtml({ scenario, schedule }: Run): string {
@@ -139,12 +143,15 @@ function pictureHtml(layout: Layout, messages: readonly MessagePath[], operation
   ].join('\n')
 }
 
-/** What the script needs: where lanes and rows are, and who could learn from whom. Only numbers, so nothing to escape. */
+/**
+ * What the script needs: where lanes and rows are, and who could learn from whom. Only numbers, so nothing to escape.
+ */
 function dataJson(layout: Layout, messages: readonly MessagePath[], operations: readonly ClientOperation[]): string {
   const { lanes, rows, height } = layout
-  const told = messages.flatMap(
-    ({ from, to, sent, copies }) =>
-    copies.flatMap(({ row, why }) => (sent === undefined || why !== undefined ? [] : [[lanes.ofNode(from), sent, lanes.ofNode(to), row]])), // biome-ignore format: one line
+  const told = messages.flatMap(({ from, to, sent, copies }) =>
+    copies.flatMap(({ row, why }) =>
+      sent === undefined || why !== undefined ? [] : [[lanes.ofNode(from), sent, lanes.ofNode(to), row]],
+    ),
   )
   const asked = operations.flatMap(({ client, attempts, answers }) => [
     ...attempts.map(({ left, came, node }) => [lanes.ofClient(client), left, lanes.ofNode(node), came ?? -1]),
@@ -178,8 +185,16 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was corrupted and rejected'],
   [arrow('open', 'M2 6L44 12'), 'a message still in transit at the end'],
   ['<code>#12</code>', 'the two ends of an arrow that would be too long to follow'],
-  [sign('<g class="o"><rect x="2" y="3" width="56" height="12" rx="3"/></g>'), 'an operation of a client, from the call to the answer; one that was never answered fades out'],
-  [sign('<g class="o bad"><rect x="2" y="3" width="56" height="12" rx="3"/><circle cx="12" cy="9" r="8"/><text class="mark" x="12" y="13">1</text></g>'), 'an operation of the violation, with its number'],
+  [
+    sign('<g class="o"><rect x="2" y="3" width="56" height="12" rx="3"/></g>'),
+    'an operation of a client, from the call to the answer; one that was never answered fades out',
+  ],
+  [
+    sign(
+      '<g class="o bad"><rect x="2" y="3" width="56" height="12" rx="3"/><circle cx="12" cy="9" r="8"/><text class="mark" x="12" y="13">1</text></g>',
+    ),
+    'an operation of the violation, with its number',
+  ],
   [strip('down'), 'a node is down'],
   [strip('pause'), 'a node is paused'],
   [strip('slow'), 'a node is slow'],
@@ -189,7 +204,7 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [strip('clog'), 'a path that delays its messages'],
   [sign('<path class="diamond" d="M2 9l7 -7l7 7l-7 7z"/>'), 'a fault begins'],
   [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
-] // biome-ignore format: one line each
+]
 
 /** The legend, folded away. */
 const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`

@@ -105,7 +105,9 @@ function usualLength(trace: readonly TraceEntry[]): number {
   return lengths.sort((a, b) => a - b)[Math.floor(lengths.length * 0.95)] ?? 0
 }
 
-/** How far apart nodes are: all the room there is, but no more than the texts need, and never less than they must have. */
+/**
+ * How far apart nodes are: all the room there is, but no more than the texts need, and never less than they must have.
+ */
 function pitchOf(trace: readonly TraceEntry[], nodes: number, room: number): number {
   const long = usualLength(trace.filter(({ kind }) => kind === 'deliver'))
   const needed = Math.min(300, Math.max(170, Math.ceil(long * characterWidth) + textMargin))

@@ -1,8 +1,9 @@
 /**
  * Where everything stands in the picture of a run: which entries are drawn, in which row, and how far down each row is.
  *
- * Rows are as high as what stands in them, whatever time lies between: a ruler tells the time, and a longer silence has a
- * mark of its own. So a run of days is as readable as one of milliseconds. Of a very long run only a stretch is drawn.
+ * Rows are as high as what stands in them, whatever time lies between: a ruler tells the time, and a longer silence has
+ * a mark of its own. So a run of days is as readable as one of milliseconds. Of a very long run only a stretch is
+ * drawn.
  */
 import { operationKey } from '../check/history-layout'
 import { numberText } from '../check/report-text'

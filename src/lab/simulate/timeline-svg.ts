@@ -1,8 +1,9 @@
 /**
  * The picture of a run as a column of SVG sheets, one below the other.
  *
- * A browser draws only the sheets in sight, so a run of thousands of steps scrolls as a short one does. All sheets share one
- * system of coordinates; what crosses an edge is drawn in the first sheet and shown again, by reference, in the others.
+ * A browser draws only the sheets in sight, so a run of thousands of steps scrolls as a short one does. All sheets
+ * share one system of coordinates; what crosses an edge is drawn in the first sheet and shown again, by reference, in
+ * the others.
  */
 import { escapeHtml } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
@@ -146,7 +147,9 @@ export function mapHtml(layout: Layout, operations: readonly ClientOperation[]):
   for (const { illegal, attempts } of operations) {
     const row = attempts[0]?.left
     if (illegal > 0 && row !== undefined)
-      marks.push(`<a href="#bad${illegal}" style="${place(layout.rows[row]!.y)}" aria-label="illegal operation ${illegal}">${illegal}</a>`) // biome-ignore format: one line
+      marks.push(
+        `<a href="#bad${illegal}" style="${place(layout.rows[row]!.y)}" aria-label="illegal operation ${illegal}">${illegal}</a>`,
+      )
   }
   const { problem } = layout
   if (problem !== undefined) marks.push(`<a href="#problem" style="${place(problem.y)}" aria-label="the problem">!</a>`)
@@ -220,7 +223,7 @@ function lookOf({ kind }: TraceEntry): (typeof looks)[number] {
 /** Lines across the whole picture: the end of the faults, and below the step of the problem, what it is. */
 function bannerSvg({ lanes, run, problem }: Layout, row: Row): string {
   const line = (attributes: string, y: number, text: string, textY: number) =>
-    `<g ${attributes}><path d="M${rulerWidth - 12} ${y}H${lanes.width}"/><text x="${rulerWidth + 26}" y="${textY}">${escapeHtml(cutText(text, Math.floor((lanes.width - rulerWidth) / 7.8)))}</text></g>` // biome-ignore format: one line
+    `<g ${attributes}><path d="M${rulerWidth - 12} ${y}H${lanes.width}"/><text x="${rulerWidth + 26}" y="${textY}">${escapeHtml(cutText(text, Math.floor((lanes.width - rulerWidth) / 7.8)))}</text></g>`
   const { y } = row
   const calm = row.entries.some(({ kind }) => kind === 'calm')
   const parts = calm ? [line('class="banner good"', y, 'calm: no more faults from here on', y - 6)] : []

@@ -7,7 +7,9 @@ import type { TraceEntry } from './run'
 /** The longest text of one entry; what is cut stands as a hash. */
 const textMax = 400
 
-/** Plain data as text: JSON, with bytes as their number and hash, maps and sets as arrays. Deterministic, never throws. */
+/**
+ * Plain data as text: JSON, with bytes as their number and hash, maps and sets as arrays. Deterministic, never throws.
+ */
 export function traceText(value: unknown): string {
   const text = value === undefined ? '' : safeJson(value)
   return text.length <= textMax ? text : `${text.slice(0, textMax)}… (${text.length}, ${hashText(text).toString(36)})`

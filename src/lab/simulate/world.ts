@@ -1,5 +1,6 @@
 /**
- * The state of a run while it goes on. The one mutable thing of the simulator: made by `runSchedule`, gone when it returns.
+ * The state of a run while it goes on. The one mutable thing of the simulator: made by `runSchedule`, gone when it
+ * returns.
  *
  * Here are its shape and what all its parts do: count, trace, look at clocks. What happens is in the files beside it.
  */
@@ -164,7 +165,9 @@ export interface World {
 
 /** A world in which nothing has happened yet. */
 export function emptyWorld(scenario: AnyScenario, schedule: Schedule, traced: boolean, fatesKept: boolean): World {
-  const newcomers = schedule.actions.filter(({ kind }) => kind === 'join' || kind === 'replace' || kind === 'amnesia-new-id').length // biome-ignore format: one line
+  const newcomers = schedule.actions.filter(
+    ({ kind }) => kind === 'join' || kind === 'replace' || kind === 'amnesia-new-id',
+  ).length
   const size = schedule.nodes + newcomers
   return {
     scenario,

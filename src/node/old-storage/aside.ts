@@ -1,6 +1,6 @@
 /**
- * A store that gets its storage late, such as a second tab, merges what it had in memory into the stored data. A version of another
- * edition waits under `<class>/aside/<number>` until the store has the retired writers.
+ * A store that gets its storage late, such as a second tab, merges what it had in memory into the stored data. A
+ * version of another edition waits under `<class>/aside/<number>` until the store has the retired writers.
  */
 
 import { diff } from '../../replica/diff'
@@ -66,7 +66,10 @@ export function loadAside(context: StepContext, { of, type }: ClassSettings, { r
   )
 }
 
-/** Merges the versions like imports, once the store has all that its server has. A record is deleted when the result is saved. */
+/**
+ * Merges the versions like imports, once the store has all that its server has. A record is deleted when the result is
+ * saved.
+ */
 export function mergeAside(context: StepContext, settings: ClassSettings): void {
   const { of, type } = settings
   const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))

@@ -1,7 +1,9 @@
 /**
- * Release 0ea9a66 replaced writers that had left only counts by one *summary writer*. Its id names the *edition* of the data.
+ * Release 0ea9a66 replaced writers that had left only counts by one *summary writer*. Its id names the *edition* of the
+ * data.
  *
- * Versions of two editions are never merged. Without the retired writers, a removed element looks like one that has not arrived.
+ * Versions of two editions are never merged. Without the retired writers, a removed element looks like one that has not
+ * arrived.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -21,7 +23,10 @@ export function editionOf(seen: CausalContext): ReplicaId | '' {
   return next !== undefined && isSummary(next) ? next : ''
 }
 
-/** Returns true if a version can be merged into a replica: it has the same edition, or only writers that cannot be retired there. */
+/**
+ * Returns true if a version can be merged into a replica: it has the same edition, or only writers that cannot be
+ * retired there.
+ */
 export function fitsEdition(replica: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): boolean {
   const [here, there] = [editionOf(replica.seen), editionOf(seen)]
   if (here === there || !hasDots(replica.seen)) return true

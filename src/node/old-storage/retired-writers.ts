@@ -22,7 +22,10 @@ import { placesOf, withPlace } from '../sync/leaf-fields'
 import { unlessDamaged } from '../wire/members-codec'
 import { editionOf, isSummary } from './edition'
 
-/** Removes the summary writer, and the baselines that it stands for. The result is right only together with the retired writers. */
+/**
+ * Removes the summary writer, and the baselines that it stands for. The result is right only together with the retired
+ * writers.
+ */
 export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
     mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
@@ -41,8 +44,8 @@ export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<An
 }
 
 /**
- * Merges the retired parts of all editions into a server's replica. Each edition has retired the summary writer of the previous one.
- * If a part is missing or damaged, the summary writer stays, and so do the values.
+ * Merges the retired parts of all editions into a server's replica. Each edition has retired the summary writer of the
+ * previous one. If a part is missing or damaged, the summary writer stays, and so do the values.
  */
 export function restoreWriters(context: StepContext, settings: ClassSettings, { records }: NodeStart): void {
   const { of, type } = settings

@@ -77,18 +77,26 @@ export function haveSameHistory(a: Version, b: Version): boolean {
   )
 }
 
-/** Returns true if two versions can be merged: their common dots have the same content in the fields outside `lacks`. */
+/**
+ * Returns true if two versions can be merged: their common dots have the same content in the fields outside `lacks`.
+ */
 export function agree(a: Version, b: Version, lacks: FieldSet): boolean {
   return haveSameHistory(a, b) && missSameDots(a, b, lacks)
 }
 
-/** Returns true if neither version contradicts the ledger of the other, also about dots that the other has not received yet. */
+/**
+ * Returns true if neither version contradicts the ledger of the other, also about dots that the other has not received
+ * yet.
+ */
 export function canCombine(a: Version, b: Version, lacks: FieldSet): boolean {
   const [x, y] = [withMissingDots(a), withMissingDots(b)]
   return haveSameDecisions(x, y) && missSameDots(x, y, lacks)
 }
 
-/** Returns true if a state has a waiting removal of a dot that a ledger lists as missing. A plain merge would drop that removal. */
+/**
+ * Returns true if a state has a waiting removal of a dot that a ledger lists as missing. A plain merge would drop that
+ * removal.
+ */
 export const waitsForMissing = (state: { readonly ahead: CausalContext }, ledger: Ledger): boolean =>
   !contextsDisjoint(state.ahead, missingAnywhere(ledger))
 
@@ -108,8 +116,8 @@ function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
 }
 
 /**
- * Returns the ledger of the merge of two versions that agree. A ledger arrives before its dots, so it may list some as missing
- * that the other version has whole.
+ * Returns the ledger of the merge of two versions that agree. A ledger arrives before its dots, so it may list some as
+ * missing that the other version has whole.
  */
 export function joinLedgers({ seen, ledger }: Version, { seen: theirs, ledger: other }: Version): Ledger {
   const news = subtractContexts(theirs, seen)

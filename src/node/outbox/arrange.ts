@@ -88,7 +88,8 @@ function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | 
 function chooseSources(context: StepContext, settings: OutboxSettings): void {
   const { contacts, upstream: before } = context.outbox
   const all = [...contacts]
-  // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer to an authority.
+  // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer
+  // to an authority.
   const rankOf = (contact: Contact): number => {
     const { hello, event } = contact
     if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
@@ -122,7 +123,9 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
   }
 }
 
-/** Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab. */
+/**
+ * Returns true if a follower has synced with its authority, and can do so again. A storage may come from another tab.
+ */
 function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boolean {
   return outbox.contacted === 'directly' && (options.dials > 0 || outbox.hasMetServer)
 }
@@ -149,7 +152,15 @@ function ownHello(context: StepContext, settings: OutboxSettings): Hello {
     upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
   const above = path?.slice(path.indexOf(context.self) + 1)
   const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
-  return { kind: 'hello', role, decides, expectsServer, path: above ? [...above, upstream as string] : [], lacks, isAsking: false } // biome-ignore format: one line
+  return {
+    kind: 'hello',
+    role,
+    decides,
+    expectsServer,
+    path: above ? [...above, upstream as string] : [],
+    lacks,
+    isAsking: false,
+  }
 }
 
 /** Sends `hello` to a peer, unless that would assume this role anyway. */

@@ -1,6 +1,7 @@
 /**
- * Finds the versions that an entry is rebased with. Tabs make entries concurrently, so an entry can follow a void that its author never
- * saw. A reset would then take over what that void had removed. Such an author gets versions with only the entries that it saw.
+ * Finds the versions that an entry is rebased with. Tabs make entries concurrently, so an entry can follow a void that
+ * its author never saw. A reset would then take over what that void had removed. Such an author gets versions with only
+ * the entries that it saw.
  */
 
 import {
@@ -51,7 +52,10 @@ interface OwnVersions extends Versions {
 export interface Trail {
   readonly base: Delta<AnyCrdt>
   readonly steps: ReplicaMap<Log<Step>>
-  /** For each writer, the range from the first to the last step whose two forms differ, or that may hide void content from an undo. */
+  /**
+   * For each writer, the range from the first to the last step whose two forms differ, or that may hide void content
+   * from an undo.
+   */
   readonly changed: CausalContext
   /** The dots that each author is known to have seen. */
   readonly seenBy: ReplicaMap<CausalContext>

@@ -27,8 +27,8 @@ import { newContact } from './state'
 const dotsWithoutServer = 10_000
 
 /**
- * Returns true if an outbox is too large to be kept for a server that nobody has heard of. Entries that the state `from`
- * had are not measured again.
+ * Returns true if an outbox is too large to be kept for a server that nobody has heard of. Entries that the state
+ * `from` had are not measured again.
  */
 export function hasOutgrown(context: StepContext, settings: OutboxSettings, from?: OfNode): boolean {
   return classes.some(of => {
@@ -42,8 +42,8 @@ export function hasOutgrown(context: StepContext, settings: OutboxSettings, from
 }
 
 /**
- * Returns true if an edge must become the authority, because its servers lead back to it. The first name of the cycle does. It waits
- * for a stall while one of its transports may still reach another server.
+ * Returns true if an edge must become the authority, because its servers lead back to it. The first name of the cycle
+ * does. It waits for a stall while one of its transports may still reach another server.
  */
 export function endsCycle({ self, outbox }: StepContext, { options }: OutboxSettings): boolean {
   const { upstream, contacts, stall } = outbox
@@ -77,7 +77,9 @@ export function setRole(context: StepContext, settings: OutboxSettings, role: Ro
   }
 }
 
-/** Merges the outbox into the replica. The latest changes stay separate, because a server may still reject one of them. */
+/**
+ * Merges the outbox into the replica. The latest changes stay separate, because a server may still reject one of them.
+ */
 export function endFollower(context: StepContext, settings: ClassSettings): void {
   const { of, type } = settings
   const { shown, outbox } = followerOf(context, of)

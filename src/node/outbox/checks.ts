@@ -39,7 +39,10 @@ import { needsLost } from './settle-step'
 
 type Version = Replica<AnyCrdt>
 
-/** Returns why the step from one version to the next is not allowed. Unless `isWhole`, only the fields that differ count as changed. */
+/**
+ * Returns why the step from one version to the next is not allowed. Unless `isWhole`, only the fields that differ count
+ * as changed.
+ */
 export function problemOf(
   judging: Judging,
   before: Version,
@@ -57,10 +60,11 @@ export function problemOf(
 }
 
 /**
- * Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a repair.
+ * Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a
+ * repair.
  *
- * A sender's causes arrive before its change, so an insertion that waits has lost its neighbor. The ledger need not list that
- * one: a refused repair leaves no missing dots.
+ * A sender's causes arrive before its change, so an insertion that waits has lost its neighbor. The ledger need not
+ * list that one: a refused repair leaves no missing dots.
  */
 export function missingCause(
   type: AnyCrdt,
@@ -79,7 +83,10 @@ export function missingCause(
   return data.length === 0 ? undefined : { reason: needsLost, data }
 }
 
-/** Returns true if a join has dropped a waiting removal of its inputs, because its dot is missing. A repair would revive that content. */
+/**
+ * Returns true if a join has dropped a waiting removal of its inputs, because its dot is missing. A repair would revive
+ * that content.
+ */
 export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
   return inputs.some(({ state, ahead }) =>
     fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
@@ -96,9 +103,10 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
 }
 
 /**
- * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could use up those dots
- * anyway, by forwarding a change under them. An entry that an edge has passed on is left to its author, unless it is a blank:
- * the edge has asked for that void, and the sender's insertions may hang on its tombstones.
+ * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could
+ * use up those dots anyway, by forwarding a change under them. An entry that an edge has passed on is left to its
+ * author, unless it is a blank: the edge has asked for that void, and the sender's insertions may hang on its
+ * tombstones.
  */
 export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): boolean {
   const { context, from } = judging
@@ -111,8 +119,8 @@ export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): 
 const voidShare = 1.25
 
 /**
- * Returns the blank of a change, and the version with it. A blank that would reveal content which no rule has seen is replaced by
- * the empty change.
+ * Returns the blank of a change, and the version with it. A blank that would reveal content which no rule has seen is
+ * replaced by the empty change.
  */
 export function safeBlank(
   { context, settings, of }: Judging,
@@ -122,8 +130,8 @@ export function safeBlank(
   const { type } = settings[of]
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
-  // A built-in blank changes a value only if content was waiting for its dots, or if it takes the place of initial content.
-  // Comparing costs as much as the fields.
+  // A built-in blank changes a value only if content was waiting for its dots, or if it takes the place of initial
+  // content. Comparing costs as much as the fields.
   const isSafe =
     after.state === before.state ||
     (contextsDisjoint(before.ahead, blank.seen) &&
@@ -152,8 +160,8 @@ function stampLimit({ context, settings }: Judging, { stamp }: Delta<AnyCrdt>): 
 }
 
 /**
- * Returns changes with stamps that fit a version: none is too far ahead of this clock, and each writer's stamps ascend from the mark
- * that the version has. Returns `delta` itself if they do already.
+ * Returns changes with stamps that fit a version: none is too far ahead of this clock, and each writer's stamps ascend
+ * from the mark that the version has. Returns `delta` itself if they do already.
  */
 export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const { context, settings, of } = judging

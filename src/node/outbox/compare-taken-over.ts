@@ -1,5 +1,6 @@
 /**
- * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may differ.
+ * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may
+ * differ.
  */
 
 import { contextLeq } from '../../clocks/causal-context'
@@ -21,7 +22,9 @@ import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
 import { settleAfterReset } from './settle'
 
-/** Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged. */
+/**
+ * Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged.
+ */
 export function compareTakenOver(
   context: StepContext,
   settings: OutboxSettings,
@@ -38,7 +41,8 @@ export function compareTakenOver(
   }
   const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
-  // An import is the only copy of its changes, so one of another edition waits on disk until the retired writers are here.
+  // An import is the only copy of its changes, so one of another edition waits on disk until the retired writers are
+  // here.
   const isAside =
     hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
   if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(version), previous.partial.lacks)

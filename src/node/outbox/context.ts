@@ -42,7 +42,10 @@ export function confirmedOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
   return node.outbox[of].follower?.reset?.old ?? node[of].sync.replica
 }
 
-/** Returns confirmed state with the single rows that a follower holds beside it (`rows/`). Pending changes build on this. */
+/**
+ * Returns confirmed state with the single rows that a follower holds beside it (`rows/`). Pending changes build on
+ * this.
+ */
 export function baseOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
   const [confirmed, table] = [confirmedOf(node, of), node.rows?.[of].table]
   return table?.length
@@ -81,8 +84,46 @@ export function publishedLedger({ outbox }: OfNode, of: DataClass): Ledger {
 // Each change copies these three records. They are written out, because spreading them costs a fifth of the change.
 
 function copyOutbox(context: StepContext): Mutable<OutboxState> {
-  const { eventual, causal, role, decides, isEdge, earlierOwners, expectsServer, contacted, hasMetServer, contacts, hidesFields, isServing, upstream, round, hello, awaiting, timers, stall } = context.outbox // biome-ignore format: one line
-  context.outbox = { eventual, causal, role, decides, isEdge, earlierOwners, expectsServer, contacted, hasMetServer, contacts, hidesFields, isServing, upstream, round, hello, awaiting, timers, stall } // biome-ignore format: one line
+  const {
+    eventual,
+    causal,
+    role,
+    decides,
+    isEdge,
+    earlierOwners,
+    expectsServer,
+    contacted,
+    hasMetServer,
+    contacts,
+    hidesFields,
+    isServing,
+    upstream,
+    round,
+    hello,
+    awaiting,
+    timers,
+    stall,
+  } = context.outbox
+  context.outbox = {
+    eventual,
+    causal,
+    role,
+    decides,
+    isEdge,
+    earlierOwners,
+    expectsServer,
+    contacted,
+    hasMetServer,
+    contacts,
+    hidesFields,
+    isServing,
+    upstream,
+    round,
+    hello,
+    awaiting,
+    timers,
+    stall,
+  }
   return context.outbox
 }
 
@@ -95,8 +136,38 @@ function copyClass(context: StepContext, of: DataClass): Mutable<ClassOutbox> {
 
 /** Replaces a follower by a copy, which the caller may change at once. */
 export function copyFollower(context: StepContext, of: DataClass): Mutable<Follower> {
-  const { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, isOffering, doubtful, reset, noted, reported } = followerOf(context, of) // biome-ignore format: one line
-  const copy = { shown, outbox, hasPending, isExact, durable, savedBy, wanted, provisional, unverified, isOffering, doubtful, reset, noted, reported } // biome-ignore format: one line
+  const {
+    shown,
+    outbox,
+    hasPending,
+    isExact,
+    durable,
+    savedBy,
+    wanted,
+    provisional,
+    unverified,
+    isOffering,
+    doubtful,
+    reset,
+    noted,
+    reported,
+  } = followerOf(context, of)
+  const copy = {
+    shown,
+    outbox,
+    hasPending,
+    isExact,
+    durable,
+    savedBy,
+    wanted,
+    provisional,
+    unverified,
+    isOffering,
+    doubtful,
+    reset,
+    noted,
+    reported,
+  }
   copyClass(context, of).follower = copy
   return copy
 }

@@ -1,8 +1,8 @@
 /**
  * An authority decides about submitted entries. Each is accepted or void, and both consume its dots.
  *
- * A void is saved first, and only then is it published and its blank merged. So no crash can reverse a void that a follower knows.
- * With equal servers, an entry that cannot be accepted as it is waits for their holds (`holds.ts`).
+ * A void is saved first, and only then is it published and its blank merged. So no crash can reverse a void that a
+ * follower knows. With equal servers, an entry that cannot be accepted as it is waits for their holds (`holds.ts`).
  */
 
 import {
@@ -96,7 +96,10 @@ export function receiveSubmit(judging: Judging, { isRestart, isJoined, bytes }: 
   else decideEach(judging, submittedEntries(settings[of].type, bytes, limitsFor(context, settings, from, of)))
 }
 
-/** Returns the limits for a follower's bytes, and a function that returns true once those were of another schema version. */
+/**
+ * Returns the limits for a follower's bytes, and a function that returns true once those were of another schema
+ * version.
+ */
 function notingLimits({ context, settings, from, of }: Judging): readonly [Limits, () => boolean] {
   const limits = limitsFor(context, settings, from, of)
   const schemas = limits.schemas as Schemas | undefined
@@ -138,7 +141,8 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
     askAgain(judging)
     return
   }
-  // If only the author listens, a short join returns to it together with `saved`. Long ones are not worth joining again.
+  // If only the author listens, a short join returns to it together with `saved`. Long ones are not worth joining
+  // again.
   const canWait = (bytes?.length ?? 0) < shortBytes && context[of].sync.peers.size === 1
   if (isNew && after !== before) keepOwn(context, settings[of], after, delta, { bytes, canWait })
   addAwaited(context, settings, from, of, dots)
@@ -232,8 +236,8 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
 }
 
 /**
- * Returns one drop for several writers, if the sender may write nothing. It names the next entry of each. Otherwise each writer would
- * take a round of its own, which lasts seconds on a relay engine.
+ * Returns one drop for several writers, if the sender may write nothing. It names the next entry of each. Otherwise
+ * each writer would take a round of its own, which lasts seconds on a relay engine.
  */
 function dropOfAll(judging: Judging, { pass }: Decisions, entries: readonly Entry[]): Reason | undefined {
   const reason = permissionProblem(judging, [])
@@ -276,7 +280,10 @@ function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): 
   return steps
 }
 
-/** Checks new entries as one, and halves them on failure. Returns how many it has accepted, and the problem of the next one. */
+/**
+ * Checks new entries as one, and halves them on failure. Returns how many it has accepted, and the problem of the next
+ * one.
+ */
 function acceptRun(
   judging: Judging,
   made: Decisions,
@@ -333,7 +340,10 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
 /** A sender can invent field names, and these are saved. */
 const namesLengthMax = 1000
 
-/** Notes the fields of a void, so that a follower that knows it as accepted can restore the others. Adjacent voids share a note. */
+/**
+ * Notes the fields of a void, so that a follower that knows it as accepted can restore the others. Adjacent voids share
+ * a note.
+ */
 function noteFields(voided: Reason[], dots: CausalContext, data: readonly string[]): void {
   const names = JSON.stringify(data)
   if (names.length > namesLengthMax) return
@@ -402,7 +412,10 @@ function resume(judging: Judging): void {
   if (resend === 'due' || changes.length < parked.changes.length) askAgain(judging)
 }
 
-/** Returns the first parked changes that can still be merged, and the replica with them. The sender must submit the others again. */
+/**
+ * Returns the first parked changes that can still be merged, and the replica with them. The sender must submit the
+ * others again.
+ */
 function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> {
   const { context, settings, of } = judging
   const { voids } = context.outbox[of].ledger

@@ -1,5 +1,6 @@
 /**
- * Starts and ends plain anti-entropy with equals and with peers of earlier releases. It refuses those that would need an outbox.
+ * Starts and ends plain anti-entropy with equals and with peers of earlier releases. It refuses those that would need
+ * an outbox.
  */
 
 import { contextsDisjoint } from '../../clocks/causal-context'
@@ -46,8 +47,8 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
 const isMember = ({ members }: StepContext, name: string): boolean => votersOf(members).includes(name)
 
 /**
- * A class has gained a field that this schema lacks, so `read` lists hide more than before. Their peers get nothing of this step, and
- * start over.
+ * A class has gained a field that this schema lacks, so `read` lists hide more than before. Their peers get nothing of
+ * this step, and start over.
  */
 export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
   const names = [...context.outbox.contacts].flatMap(([name, { isSink, isDirect }]) =>

@@ -1,5 +1,6 @@
 /**
- * An edge checks the entries of its clients. It cannot void a forbidden one, so it keeps a blank, which asks the authority for the void.
+ * An edge checks the entries of its clients. It cannot void a forbidden one, so it keeps a blank, which asks the
+ * authority for the void.
  */
 
 import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
@@ -22,7 +23,8 @@ import { needsVoid } from './settle-step'
 /**
  * Returns the entry if it is allowed, and otherwise its blank. Returns undefined if the edge takes neither.
  *
- * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of permission counts.
+ * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of
+ * permission counts.
  */
 export function checkAtEdge(
   judging: Judging,

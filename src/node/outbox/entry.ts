@@ -28,7 +28,9 @@ export interface Entry {
   readonly isVetoed?: boolean
   /** True if an edge has passed it on from another of its clients. This store's permissions say nothing about it. */
   readonly isForeign?: boolean
-  /** The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries. */
+  /**
+   * The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries.
+   */
   readonly saw?: CausalContext | undefined
 }
 
@@ -63,8 +65,9 @@ function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
 }
 
 /**
- * Encodes entries. Each has flags, the dots that it undoes and those that it saw, and a blob: `encode` of its delta, or for a writer's next change the growth of
- * its counter and stamp, its hash and its state. The hash is explicit, because a rebase or another schema would compute a different one.
+ * Encodes entries. Each has flags, the dots that it undoes and those that it saw, and a blob: `encode` of its delta, or
+ * for a writer's next change the growth of its counter and stamp, its hash and its state. The hash is explicit, because
+ * a rebase or another schema would compute a different one.
  *
  * @param mayShorten false where the reader may not know the schema, which the short form does not name.
  */
@@ -97,7 +100,9 @@ export function encodeEntries(type: AnyCrdt, entries: readonly Entry[], mayShort
   })
 }
 
-/** Appends the short form of a change to `body`, and returns the new writer. Returns undefined if the change has none. */
+/**
+ * Appends the short form of a change to `body`, and returns the new writer. Returns undefined if the change has none.
+ */
 function withNext(
   type: AnyCrdt,
   body: ByteWriter,

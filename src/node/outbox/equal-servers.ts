@@ -1,8 +1,9 @@
 /**
- * Connects authorities with each other. They sync by anti-entropy while their ledgers agree, and send each other their new voids first.
+ * Connects authorities with each other. They sync by anti-entropy while their ledgers agree, and send each other their
+ * new voids first.
  *
- * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a verdict or a
- * form leaves a mark in the ledger, and every version without that mark is replaced in turn.
+ * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a
+ * verdict or a form leaves a mark in the ledger, and every version without that mark is replaced in turn.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -75,7 +76,10 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
   }
 }
 
-/** Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a dispute or another form. */
+/**
+ * Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a dispute or
+ * another form.
+ */
 function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
   const { ledger, unsavedVoids } = context.outbox[of]
   const news = subtractContexts(voids, ledger.voids)

@@ -72,8 +72,8 @@ export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly 
 }
 
 /**
- * Joins all fields of two whole states, which may have other content under the same dots. A join then keeps that of its first
- * argument, so its order is a *conflict*, which `takesTheirs` decides.
+ * Joins all fields of two whole states, which may have other content under the same dots. A join then keeps that of its
+ * first argument, so its order is a *conflict*, which `takesTheirs` decides.
  */
 export function forcedGains(
   type: AnyCrdt,
@@ -145,8 +145,8 @@ export function withGains(
 }
 
 /**
- * Drops the removals of missing dots. A field's own join keeps them, but a replica that holds the removal of a seen dot cannot be
- * decoded. A field has no content under its missing dots, so nothing else changes.
+ * Drops the removals of missing dots. A field's own join keeps them, but a replica that holds the removal of a seen dot
+ * cannot be decoded. A field has no content under its missing dots, so nothing else changes.
  */
 function withoutRemovals(
   type: AnyCrdt,

@@ -1,5 +1,6 @@
 /**
- * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have none either.
+ * Connects a follower to the stores from which it takes confirmed state: its upstream, or else all neighbors that have
+ * none either.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -113,7 +114,8 @@ export function claimOf(context: StepContext, settings: ClassSettings): Claim {
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
   const { upstream, isServing } = context.outbox
   const contact = contactOf(context, name)
-  // A new session has nothing queued that the upstream could take for a submit. A plain client's first one is still unused.
+  // A new session has nothing queued that the upstream could take for a submit. A plain client's first one is still
+  // unused.
   if (name === upstream && (isServing || context.outbox.round > 0))
     for (const of of classes) {
       const { replica: confirmed } = context[of].sync
@@ -139,7 +141,10 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
   })
 }
 
-/** Connects a sync machine to the authority. Returns its session instead of sending its handshake, or 0 if it would send none. */
+/**
+ * Connects a sync machine to the authority. Returns its session instead of sending its handshake, or 0 if it would send
+ * none.
+ */
 function greeting(context: StepContext, settings: ClassSettings, peer: string): number {
   const { effects } = context
   const { length } = effects
@@ -159,8 +164,8 @@ export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalCon
 }
 
 /**
- * Asks the upstream to report when some dots are saved. It leaves out entries, which are reported once the server has seen them. An
- * earlier report could drop an entry that the server lacks in a hidden field.
+ * Asks the upstream to report when some dots are saved. It leaves out entries, which are reported once the server has
+ * seen them. An earlier report could drop an entry that the server lacks in a hidden field.
  */
 export function postAwait(context: StepContext, of: DataClass, wanted: CausalContext): void {
   const { upstream } = context.outbox

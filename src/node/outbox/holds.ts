@@ -1,6 +1,6 @@
 /**
- * Keeps equal servers from deciding differently about one entry. Each accepts alone. To void, rebase or restamp entries, a server first
- * gets a *hold* from all others: their saved promise not to decide about those dots alone.
+ * Keeps equal servers from deciding differently about one entry. Each accepts alone. To void, rebase or restamp
+ * entries, a server first gets a *hold* from all others: their saved promise not to decide about those dots alone.
  *
  * If two servers ask for the same dots, the first name goes first (Ricart & Agrawala, CACM 1981).
  */
@@ -167,7 +167,10 @@ export function heldInStream(context: StepContext, of: DataClass, round: number)
 const isCurrent = ({ outbox }: StepContext, of: DataClass, { from, round }: Waiting): boolean =>
   outbox.role === 'authority' && outbox.contacts.get(from)?.[of].round === round
 
-/** Decides about entries that all servers hold, or answers a hold that is saved. Returns false if there is nothing to do. */
+/**
+ * Decides about entries that all servers hold, or answers a hold that is saved. Returns false if there is nothing to
+ * do.
+ */
 export function advanceHolds(
   context: StepContext,
   settings: OutboxSettings,

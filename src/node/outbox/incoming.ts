@@ -62,7 +62,10 @@ export function receiveChunk(
 /** Each chunk counts for this much more, so that a peer cannot send millions of tiny ones. */
 const chunkOverhead = 4096
 
-/** Throws if a delta has changes that this store's writer never made, or other content under the dots of initial content. */
+/**
+ * Throws if a delta has changes that this store's writer never made, or other content under the dots of initial
+ * content.
+ */
 export function refuseForged(
   type: AnyCrdt,
   before: Replica<AnyCrdt>,

@@ -1,7 +1,8 @@
 /**
  * The ledger of a class: the dots that were rejected, and the dots that some fields lack after a partial repair.
  *
- * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before they sync.
+ * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before
+ * they sync.
  */
 
 import {

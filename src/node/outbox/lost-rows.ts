@@ -1,5 +1,6 @@
 /**
- * Lets an entry wait for a row that a crash has cost the server. Only the row's author can return it, and may reconnect later.
+ * Lets an entry wait for a row that a crash has cost the server. Only the row's author can return it, and may reconnect
+ * later.
  */
 
 import { classes } from '../node-message'
@@ -12,7 +13,10 @@ import { lacksFor } from './source'
 /** Entries wait only this long after the first one, because after a restored backup nobody may return the row. */
 const patienceMs = 30_000
 
-/** Returns true if an entry that needs lost content has to wait. Its sender submits it again once that content is filled in. */
+/**
+ * Returns true if an entry that needs lost content has to wait. Its sender submits it again once that content is filled
+ * in.
+ */
 export function awaitsAuthor({ context, settings, from, of }: Judging): boolean {
   const { monotonicMs } = context.moment
   const { untilMs = monotonicMs + patienceMs, senders = [] } = context.outbox[of].servers.forAuthors ?? {}

@@ -15,7 +15,10 @@ const text: Format<string> = {
   write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
   read: readText,
 }
-const ledger: Format<Ledger> = { write: (to, value) => writeLedger(to.head, value), read: from => readLedger(from.head) } // biome-ignore format: one line
+const ledger: Format<Ledger> = {
+  write: (to, value) => writeLedger(to.head, value),
+  read: from => readLedger(from.head),
+}
 
 const byClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
 const of = /* @__PURE__ */ oneOf(classes)

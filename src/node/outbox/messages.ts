@@ -1,7 +1,8 @@
 /**
  * The messages of the outbox protocol. They need an ordered, lossless connection.
  *
- * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections compress.
+ * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections
+ * compress.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -60,7 +61,10 @@ export interface Follow extends Terms {
   readonly kind: 'follow'
   readonly round: number
   readonly claims: ByClass<Claim>
-  /** The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the dots. */
+  /**
+   * The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the
+   * dots.
+   */
   readonly sessions: ByClass<number>
   /** True if the sender has just sent a repair. */
   readonly hasRepaired: boolean
@@ -75,13 +79,21 @@ export interface Reason {
   readonly sender?: string
 }
 
-/** The answer to `follow` for one class. Only `repair` has `seen`, and its ledger names the follower's overturned changes. */
+/**
+ * The answer to `follow` for one class. Only `repair` has `seen`, and its ledger names the follower's overturned
+ * changes.
+ */
 export interface Verdict extends Claim {
   readonly action: 'open' | 'repair' | 'reset'
   readonly isEmpty: boolean
-  /** With `open`, the reasons for the follower's voids. With `reset`, the reasons why fields of its repair were refused. */
+  /**
+   * With `open`, the reasons for the follower's voids. With `reset`, the reasons why fields of its repair were refused.
+   */
   readonly reasons: readonly Reason[]
-  /** With `open`, the dots that may be incomplete although `ledger` does not show it, because it leaves out hidden fields. */
+  /**
+   * With `open`, the dots that may be incomplete although `ledger` does not show it, because it leaves out hidden
+   * fields.
+   */
   readonly doubtful: CausalContext
 }
 
@@ -96,7 +108,9 @@ export interface Submit {
   readonly version: CausalContext
   /** For a neighbor: those of `version` that the sender lacks in some field. */
   readonly missing: CausalContext
-  /** For a neighbor, at a restart: the sender's entries that are not void. Those that the neighbor has are not repeated. */
+  /**
+   * For a neighbor, at a restart: the sender's entries that are not void. Those that the neighbor has are not repeated.
+   */
   readonly standing: CausalContext
   readonly bytes: Uint8Array
 }

@@ -1,5 +1,6 @@
 /**
- * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle alone.
+ * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle
+ * alone.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -121,8 +122,8 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
 }
 
 /**
- * Returns why the server has refused an entry without a verdict. Dots are also doubtful if it has merely lost them. Their entry
- * must reach it again, because a drop would end the writer and its later changes.
+ * Returns why the server has refused an entry without a verdict. Dots are also doubtful if it has merely lost them.
+ * Their entry must reach it again, because a drop would end the writer and its later changes.
  */
 function whyDropped(context: StepContext, of: DataClass, dots: CausalContext): Reason | undefined {
   if (contextsDisjoint(dots, followerOf(context, of).doubtful)) return undefined
@@ -133,7 +134,10 @@ function whyDropped(context: StepContext, of: DataClass, dots: CausalContext): R
   return { dots, reason: known?.reason ?? 'The server refused the change.', data: known?.data ?? [] }
 }
 
-/** Returns true if confirmed state has what a neighbor's entries build on. The server would void those that edit missing content. */
+/**
+ * Returns true if confirmed state has what a neighbor's entries build on. The server would void those that edit missing
+ * content.
+ */
 function hasConfirmed(
   context: StepContext,
   settings: ClassSettings,
@@ -163,7 +167,10 @@ export function addProvisional(
   markDirty(context, settings[of], true)
 }
 
-/** Sends `accepted` to a follower: as an edge for the entries that it has saved, and otherwise for those that the edge above has. */
+/**
+ * Sends `accepted` to a follower: as an edge for the entries that it has saved, and otherwise for those that the edge
+ * above has.
+ */
 export function sendAccepted(context: StepContext, { options }: OutboxSettings, name: string, of: DataClass): void {
   const { event, hello, [of]: link } = contactOf(context, name)
   const { outbox, provisional } = followerOf(context, of)
@@ -203,7 +210,10 @@ export function tendNeighbors(context: StepContext, settings: OutboxSettings, be
     if (asked || eventual.needs || causal.needs) resumeNeighbor(context, settings, name)
 }
 
-/** Answers a neighbor's `follow` once this store can, and asks for its entries again once their confirmed state has arrived. */
+/**
+ * Answers a neighbor's `follow` once this store can, and asks for its entries again once their confirmed state has
+ * arrived.
+ */
 function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
   const { asked, eventual, causal } = contactOf(context, name)
   // A timer looks after a repair that waits.
@@ -232,7 +242,10 @@ export function passRepair(context: StepContext, settings: OutboxSettings, from:
   } else if (upstream !== undefined && canAnswer(context, from)) postInOrder(context, settings, upstream, repair)
 }
 
-/** Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit its limits. */
+/**
+ * Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit
+ * its limits.
+ */
 function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): boolean {
   const { of, ledger, lacks } = repair
   const { type } = settings[of]

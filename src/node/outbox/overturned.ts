@@ -1,6 +1,6 @@
 /**
- * Finds the pending changes that were made on top of an *overturned* one: a change that the server had confirmed, then lost, and has
- * now rejected. The follower has no entry for it, and so cannot rebase past it.
+ * Finds the pending changes that were made on top of an *overturned* one: a change that the server had confirmed, then
+ * lost, and has now rejected. The follower has no entry for it, and so cannot rebase past it.
  */
 
 import {
@@ -32,8 +32,9 @@ export const overturnedBy = (old: Base, next: Base): CausalContext =>
   commonDots(subtractContexts(next.ledger.voids, old.ledger.voids), old.version.seen)
 
 /**
- * Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. An entry that the server had
- * confirmed and has lost too counts only if it has an overturned total, which would cancel that writer's later counts.
+ * Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. An entry
+ * that the server had confirmed and has lost too counts only if it has an overturned total, which would cancel that
+ * writer's later counts.
  */
 export function dependentOn(
   type: AnyCrdt,
@@ -96,7 +97,10 @@ export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly
   return writers.some(id => named.has(id))
 }
 
-/** Compares the fields that a change touches. A wrong total can show only after later counts, so any correction of one matters. */
+/**
+ * Compares the fields that a change touches. A wrong total can show only after later counts, so any correction of one
+ * matters.
+ */
 function hasSameEffect(type: AnyCrdt, forms: readonly Version[], results: readonly Version[]): boolean {
   return fieldsAcross(type, ...[...forms, ...results].map(({ state }): unknown => state)).every(
     ({ type: field, parts: [made, rebased, actual, ideal] }) =>

@@ -1,5 +1,6 @@
 /**
- * The outbox: pending changes in order. Full pages keep the join of their entries, so a long outbox opens and uploads in few merges.
+ * The outbox: pending changes in order. Full pages keep the join of their entries, so a long outbox opens and uploads
+ * in few merges.
  */
 
 import {
@@ -124,7 +125,10 @@ function marksInRow(deltas: readonly Delta<AnyCrdt>[]): readonly Mark[] | undefi
   return isRow && deltas.length > 1 ? marks : undefined
 }
 
-/** Joins by halves, because each join copies the insertions that wait for their neighbors. Appending to a few items is quicker. */
+/**
+ * Joins by halves, because each join copies the insertions that wait for their neighbors. Appending to a few items is
+ * quicker.
+ */
 function joinAll<Item>(items: readonly Item[], join: (a: Item, b: Item) => Item, from = 0, to = items.length): Item {
   const middle = to - from > 16 ? (from + to) >> 1 : to - 1
   return middle === from

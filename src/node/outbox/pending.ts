@@ -41,7 +41,10 @@ export interface Pending {
   readonly count: number
 }
 
-/** Lists the undecided changes in order, without those in `except`. It decodes a page only if some of its entries are decided. */
+/**
+ * Lists the undecided changes in order, without those in `except`. It decodes a page only if some of its entries are
+ * decided.
+ */
 export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyContext()): Generator<Pending> {
   const { ledger } = node.outbox[of]
   const { outbox } = followerOf(node, of)
@@ -72,7 +75,9 @@ export function withoutDots(version: Delta<AnyCrdt>, dots: CausalContext): Delta
   return { ...deltaOf(version), seen: subtractContexts(version.seen, dots) }
 }
 
-/** Computes what the application sees from confirmed state and the outbox. `joined` is their join, if the caller has it. */
+/**
+ * Computes what the application sees from confirmed state and the outbox. `joined` is their join, if the caller has it.
+ */
 export function rebuildShown(context: StepContext, settings: OfClass, joined?: Delta<AnyCrdt>): void {
   const { of, type } = settings
   const { shown, isExact } = followerOf(context, of)

@@ -1,5 +1,6 @@
 /**
- * The messages that a plain client never gets: those of an authority's clients, of equals, and of a follower's neighbors.
+ * The messages that a plain client never gets: those of an authority's clients, of equals, and of a follower's
+ * neighbors.
  */
 
 import { joinContexts } from '../../clocks/causal-context'

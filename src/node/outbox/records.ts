@@ -1,8 +1,8 @@
 /**
  * The ledger and the outbox on disk. Both are written in the same atomic write as confirmed state.
  *
- * `<class>/ledger` holds the ledger, and what a follower knows about its server. `<class>/outbox/<number>` holds a page with its join, or
- * the recent entries of one write.
+ * `<class>/ledger` holds the ledger, and what a follower knows about its server. `<class>/outbox/<number>` holds a page
+ * with its join, or the recent entries of one write.
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
@@ -129,7 +129,9 @@ export function isOfflineBurst({ outbox }: OfNode, of: DataClass): boolean {
   return pending !== undefined && pending.recent.length >= earlyPageEntries && pending.pages.length < earlyPagesMax
 }
 
-/** Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once. */
+/**
+ * Returns the outbox to write. An offline burst becomes a page at once, so that it is encoded and written only once.
+ */
 function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
   const { outbox, shown } = followerOf(context, of)
   if (isOfflineBurst(context, of)) setFollower(context, of, { outbox: paged(type, outbox), shown: withoutLog(shown) })

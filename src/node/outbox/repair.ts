@@ -1,8 +1,9 @@
 /**
  * A server takes back changes that it has lost, field by field.
  *
- * Where the sender may not restore a field, the ledger records the dots as missing there. So the first follower to return does not
- * destroy what only another one may restore. Where another server may still bring the changes, such a partial repair waits.
+ * Where the sender may not restore a field, the ledger records the dots as missing there. So the first follower to
+ * return does not destroy what only another one may restore. Where another server may still bring the changes, such a
+ * partial repair waits.
  */
 
 import {
@@ -159,8 +160,8 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
 }
 
 /**
- * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because entries may fill
- * the rest of a partial one in another form.
+ * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because
+ * entries may fill the rest of a partial one in another form.
  */
 function withMarkers(
   { settings }: Judging,
@@ -187,7 +188,10 @@ function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reaso
   context.effects.push({ kind: 'warning', text })
 }
 
-/** Returns true if a server is connected to all members, or an edge follows its server. Each partial repair restarts the sync. */
+/**
+ * Returns true if a server is connected to all members, or an edge follows its server. Each partial repair restarts the
+ * sync.
+ */
 function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
   if (context.outbox.role === 'follower') return isFollowing(context)
   return otherVoters(context).every(name => context.outbox.contacts.has(name) && isTrusted(context, settings, name))
@@ -205,7 +209,10 @@ function hearsFromAll(context: StepContext): boolean {
 const lookMs = 100
 const shortWaitMs = 2000
 
-/** Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its connections. */
+/**
+ * Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its
+ * connections.
+ */
 function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
   const isEdge = context.outbox.role === 'follower'
   if (isWhole) return isEdge && isFollowing(context) && !hasDots(unverified) ? shortWaitMs : 0
@@ -213,7 +220,10 @@ function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole
   return hearsFromAll(context) ? shortWaitMs : 30_000
 }
 
-/** Answers the followers whose changes have arrived from another server, and applies the repairs that have waited long enough. */
+/**
+ * Answers the followers whose changes have arrived from another server, and applies the repairs that have waited long
+ * enough.
+ */
 export function resumeRepairs(context: StepContext, settings: OutboxSettings): void {
   const soonMs = context.moment.monotonicMs + shortWaitMs
   for (const [from, contact] of context.outbox.contacts) {
@@ -238,7 +248,10 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
   }
 }
 
-/** Returns the fields of the changes that an offer has as accepted, and this authority has voided. Undefined stands for all. */
+/**
+ * Returns the fields of the changes that an offer has as accepted, and this authority has voided. Undefined stands for
+ * all.
+ */
 function disputedFields(
   { context, of }: Judging,
   { replica, ledger }: Confirmed,
@@ -251,7 +264,9 @@ function disputedFields(
   return haveSameVerdicts(theirs, { seen: replica.seen, ledger }) ? known.flatMap(({ data }) => data) : undefined
 }
 
-/** Returns the dots that stay missing in the fields that the sender may no longer read. Its ledger will not show them. */
+/**
+ * Returns the dots that stay missing in the fields that the sender may no longer read. Its ledger will not show them.
+ */
 function hiddenRefusals(
   type: AnyCrdt,
   { replica, ledger }: Confirmed,
@@ -269,8 +284,8 @@ function hiddenRefusals(
 }
 
 /**
- * Records the accepted changes of a sender that may no longer write as missing. Otherwise its entries would be voided now, and the
- * repairs of all followers that have them would disagree.
+ * Records the accepted changes of a sender that may no longer write as missing. Otherwise its entries would be voided
+ * now, and the repairs of all followers that have them would disagree.
  */
 function withOwnMissing({ settings, from, of }: Judging, held: Confirmed, offer: Offer): Confirmed {
   const accepted = subtractContexts(subtractContexts(offer.delta.seen, offer.ledger.voids), held.replica.seen)
@@ -325,8 +340,8 @@ function withAllowedGains(
 }
 
 /**
- * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then offers the result
- * to its server. Returns false if the join would forget a removal, or exceed a limit.
+ * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then
+ * offers the result to its server. Returns false if the join would forget a removal, or exceed a limit.
  */
 export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): boolean {
   const { context, settings, of } = judging
@@ -344,7 +359,10 @@ export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): b
   return true
 }
 
-/** Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not allowed. */
+/**
+ * Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not
+ * allowed.
+ */
 export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   const { context, settings, from, of } = judging
   const { type } = settings[of]
@@ -400,8 +418,9 @@ function filled(
 }
 
 /**
- * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a run,
- * although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each check costs a join.
+ * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a
+ * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
+ * check costs a join.
  */
 function filledTogether(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
   const { type } = judging.settings[judging.of]
@@ -420,7 +439,10 @@ function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt
   return safeBlank(judging, replicaOf(replica.id, withoutDots(replica, dotsOf(delta)), emptyDeltaLog()), delta).delta
 }
 
-/** Makes a repaired state the server's. Only news without missing dots can travel by anti-entropy; otherwise all followers compare again. */
+/**
+ * Makes a repaired state the server's. Only news without missing dots can travel by anti-entropy; otherwise all
+ * followers compare again.
+ */
 function adopt(
   { context, settings, of }: Judging,
   before: Confirmed,

@@ -1,5 +1,6 @@
 /**
- * A follower whose confirmed state differs from its upstream's first offers it as a repair. If they still differ, it fetches theirs.
+ * A follower whose confirmed state differs from its upstream's first offers it as a repair. If they still differ, it
+ * fetches theirs.
  */
 
 import {
@@ -57,7 +58,8 @@ export function repairOrReset(
     const { ledger, lacks } = claimOf(context, settings[of])
     const { seen, ledger: overturned } = verdicts[of]
     const contact = contactOf(context, from)
-    // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it in turn for ever.
+    // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it
+    // in turn for ever.
     if (!isServer(context.outbox, contact)) {
       if (contact[of].offered !== undefined && sameContexts(contact[of].offered, replica.seen)) continue
       setLink(context, from, of, { offered: replica.seen })
@@ -142,8 +144,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
 }
 
 /**
- * Writes the new state in this step, together with the record of its hidden fields. If it waited for a write in flight, a crash
- * could leave the old state with the new list, and a field that seems complete would stay empty.
+ * Writes the new state in this step, together with the record of its hidden fields. If it waited for a write in flight,
+ * a crash could leave the old state with the new list, and a field that seems complete would stay empty.
  */
 function replaceOnDisk(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
@@ -156,7 +158,10 @@ function replaceOnDisk(context: StepContext, settings: ClassSettings): void {
   write(context, settings)
 }
 
-/** Changes that were restored in all fields are doubtful no more. Those whose voids the authority has forgotten become so. */
+/**
+ * Changes that were restored in all fields are doubtful no more. Those whose voids the authority has forgotten become
+ * so.
+ */
 function doubtfulAfter(
   { ledger, lacks }: Reset,
   before: Ledger,
@@ -168,7 +173,10 @@ function doubtfulAfter(
   return joinContexts(subtractContexts(doubtful, commonDots(restored, seen)), forgotten)
 }
 
-/** Reports the refused fields that held an import, pending changes of an earlier release, or this store's own lost changes. */
+/**
+ * Reports the refused fields that held an import, pending changes of an earlier release, or this store's own lost
+ * changes.
+ */
 function reportRefusals(
   context: StepContext,
   settings: OutboxSettings,

@@ -1,6 +1,7 @@
 /**
- * Marks the changes that a server has rebased or restamped. Another server may give the same dots another form, and no merge would
- * show that. A marker is a void under the id `~rewritten<server>#<writer>`, with the counters of the changes.
+ * Marks the changes that a server has rebased or restamped. Another server may give the same dots another form, and no
+ * merge would show that. A marker is a void under the id `~rewritten<server>#<writer>`, with the counters of the
+ * changes.
  */
 
 import {

@@ -38,7 +38,10 @@ function isPlain({ self, members, partial, outbox }: StepContext): boolean {
   return [...contacts.values()].every(({ hello }) => hello?.role === 'authority' && !hasLeftEdge)
 }
 
-/** Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced something. */
+/**
+ * Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced
+ * something.
+ */
 export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
   if (!isPlain(context)) settings.serving().arrangeAll(context, settings, name)
   else

@@ -1,6 +1,6 @@
 /**
- * Guesses where the next void of a submit is. A run that ends before it needs one check. A run that fails wastes the rebasing of its
- * later entries.
+ * Guesses where the next void of a submit is. A run that ends before it needs one check. A run that fails wastes the
+ * rebasing of its later entries.
  */
 
 import type { AnyCrdt } from '../../types/contract'

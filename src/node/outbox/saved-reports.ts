@@ -1,5 +1,6 @@
 /**
- * Tells followers when their entries are saved: by the only server, by a majority of the members, or in the stream of a relay engine.
+ * Tells followers when their entries are saved: by the only server, by a majority of the members, or in the stream of a
+ * relay engine.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -76,7 +77,9 @@ export function addAwaited(
   if (hasDots(savedAmong(context, settings, of, dots).dots)) startTimer(context, 'saved', settings.batchMs)
 }
 
-/** Sends `saved` to the followers that wait for it. With several members, it is sent for a majority and again for all. */
+/**
+ * Sends `saved` to the followers that wait for it. With several members, it is sent for a majority and again for all.
+ */
 export function reportSaved(context: StepContext, settings: OutboxSettings): void {
   const count = votersOf(context.members).length
   const report = (name: string, of: DataClass): boolean => {

@@ -68,8 +68,8 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
 }
 
 /**
- * Offers the confirmed changes that none of the servers has as an ordinary repair, which ends in a reset if it is refused. Passing them
- * on would leave this store ahead for ever. Returns false if there are none.
+ * Offers the confirmed changes that none of the servers has as an ordinary repair, which ends in a reset if it is
+ * refused. Passing them on would leave this store ahead for ever. Returns false if there are none.
  */
 function offerLost(context: StepContext, settings: OutboxSettings): boolean {
   const { contacts, upstream } = context.outbox

@@ -1,5 +1,6 @@
 /**
- * The code of every store but a plain client: an authority, an equal, or a follower with neighbors. A store loads it on first use.
+ * The code of every store but a plain client: an authority, an equal, or a follower with neighbors. A store loads it on
+ * first use.
  */
 
 import type { DataClass } from '../node-message'

@@ -22,7 +22,10 @@ import type { Outbox } from './pages'
 import type { settleAll } from './settle-step'
 import type { Contact, TimerName, Topology } from './state'
 
-/** The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats the step. */
+/**
+ * The code that a plain client does not need. A getter throws while its module is not loaded; the caller then repeats
+ * the step.
+ */
 export interface OutboxCode {
   /** For every store but a plain client, whose only peer is its authority. */
   readonly serving: () => Serving

@@ -1,5 +1,6 @@
 /**
- * One step of settling: an entry becomes its blank, or the change that its author would have made without the voids before it.
+ * One step of settling: an entry becomes its blank, or the change that its author would have made without the voids
+ * before it.
  */
 
 import {
@@ -38,7 +39,10 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
 
-/** Returns the entries that a version has not decided, and that version without their dots, so that they can be merged again. */
+/**
+ * Returns the entries that a version has not decided, and that version without their dots, so that they can be merged
+ * again.
+ */
 export function undecidedIn(
   type: AnyCrdt,
   version: Delta<AnyCrdt>,
@@ -95,11 +99,12 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 }
 
 /**
- * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created the same row
- * meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry stays until the verdict.
+ * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created
+ * the same row meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry
+ * stays until the verdict.
  *
- * An undo of a void change is void at once, unless it has a veto or also reverts a change outside `decided`. Without the undo, a repeated removal
- * would become empty, and could not take the place of that change if it is rejected too.
+ * An undo of a void change is void at once, unless it has a veto or also reverts a change outside `decided`. Without
+ * the undo, a repeated removal would become empty, and could not take the place of that change if it is rejected too.
  */
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
   const form = rebased(type, pass, entry)
@@ -167,8 +172,8 @@ export function advanced<Version extends Delta<AnyCrdt>>(
 }
 
 /**
- * Merges a change into `was` by joining only the fields that differ from `now`. So the other fields need no rebase either.
- * Returns undefined if the two differ in their dots too, or carry unknown fields.
+ * Merges a change into `was` by joining only the fields that differ from `now`. So the other fields need no rebase
+ * either. Returns undefined if the two differ in their dots too, or carry unknown fields.
  */
 function sharing(
   type: AnyCrdt,

@@ -56,7 +56,10 @@ import { entriesMax } from './submit'
 
 const unknownReason = 'The server rejected the change.'
 
-/** Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a blank. */
+/**
+ * Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a
+ * blank.
+ */
 export function settleOutbox(
   context: StepContext,
   settings: OutboxSettings,
@@ -123,7 +126,8 @@ export function settleOutbox(
     if (!isDropped && !known.has(keyOf(dots))) found.push(reason)
     if (!isIn(base?.reported ?? reported, entry)) report(context, type, of, entry, reason, was)
   }
-  // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a neighbor.
+  // One reason covers a whole drop, also its blanks. Without it, this store would take those entries back from a
+  // neighbor.
   if (refused !== undefined) found.push(refused)
   if (moved.length > 0) warnOfMoves(context, moved)
   keepReasons(context, of, found)
@@ -173,8 +177,8 @@ function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly See
 }
 
 /**
- * Settles the outbox after confirmed state was replaced, if the ledger has voided an entry or one of its causes, or initial content is
- * lost. Returns false if there was nothing to settle.
+ * Settles the outbox after confirmed state was replaced, if the ledger has voided an entry or one of its causes, or
+ * initial content is lost. Returns false if there was nothing to settle.
  */
 export function settleAfterReset(
   context: StepContext,
@@ -196,15 +200,16 @@ export function settleAfterReset(
 }
 
 /**
- * Chooses the version on which to settle an outbox whose confirmed state is replaced. That is the old one, unless it contains an entry
- * that the authority has lost and then voided: the later entries would keep that content.
+ * Chooses the version on which to settle an outbox whose confirmed state is replaced. That is the old one, unless it
+ * contains an entry that the authority has lost and then voided: the later entries would keep that content.
  */
 function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old: Base, next: Base): Base {
   const voids = commonDots(subtractContexts(outbox.dots, outbox.voids), next.ledger.voids)
   if (contextsDisjoint(voids, old.version.seen)) return old
   const entries = allEntries(type, outbox, schemasOf(context))
   const version = withoutDots(next.version, voids)
-  // A total that was accepted in its rebased form hides the amount of the void before it, so no later total can be corrected.
+  // A total that was accepted in its rebased form hides the amount of the void before it, so no later total can be
+  // corrected.
   const covered = entries
     .slice(entries.findIndex(entry => isIn(voids, entry)))
     .filter(({ delta, isVoid }) => !isVoid && isDecided(type, version.seen, next.ledger, delta))
@@ -217,7 +222,8 @@ function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old
  * Returns true if an entry follows a rejected change in a field that this store may no longer read. A rebase needs that
  * field's content, unless `rebasesAlone` holds.
  *
- * @param rejected The join of the rejected changes. The versions of a pass would not show what they removed from a hidden field.
+ * @param rejected The join of the rejected changes. The versions of a pass would not show what they removed from a
+ * hidden field.
  */
 export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: Entry, lacks: FieldSet): boolean {
   if (rejected.state === type.bottom) return false
@@ -229,8 +235,8 @@ export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: 
 const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
 
 /**
- * Removes entries that the authority neither accepts nor voids. A store with a server of its own may have other permissions than its
- * neighbors, so among them it believes only the author.
+ * Removes entries that the authority neither accepts nor voids. A store with a server of its own may have other
+ * permissions than its neighbors, so among them it believes only the author.
  */
 export function dropEntry(
   context: StepContext,
@@ -247,7 +253,8 @@ export function dropEntry(
   const { outbox, doubtful, shown } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
   const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
-  // Its dots stay unused, so its writer ends here. The sender may write nothing, so the later entries are forbidden too.
+  // Its dots stay unused, so its writer ends here. The sender may write nothing, so the later entries are forbidden
+  // too.
   const dots = commonDots(
     outbox.dots,
     isLost ? reason.dots : mapReplicas(reason.dots, runs => [runs[0] as number, counterMax]),

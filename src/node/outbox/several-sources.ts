@@ -1,8 +1,9 @@
 /**
  * A follower with several sources: unrelated servers, or neighbors while none reaches a server.
  *
- * Its ledger joins theirs, and so can void a change that one of them has accepted and not yet delivered. The handshake cannot see
- * that. So the follower remembers the ledger of each source, and repeats the comparison whenever either side changes.
+ * Its ledger joins theirs, and so can void a change that one of them has accepted and not yet delivered. The handshake
+ * cannot see that. So the follower remembers the ledger of each source, and repeats the comparison whenever either side
+ * changes.
  */
 
 import { emptyContext, joinContexts, sameContexts } from '../../clocks/causal-context'
@@ -40,7 +41,10 @@ function noteLedger(context: StepContext, name: string, of: DataClass, ledger: L
   if (source) setContact(context, name, { source: { ...source, ledgers: { ...source.ledgers, [of]: ledger } } })
 }
 
-/** Returns true if a source has a change whose verdict, form or missing fields differ from those in this follower's ledger. */
+/**
+ * Returns true if a source has a change whose verdict, form or missing fields differ from those in this follower's
+ * ledger.
+ */
 function contradicts(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): boolean {
   const ledger = openSource(context, name)?.ledgers?.[of]
   if (ledger === undefined) return false
@@ -48,7 +52,10 @@ function contradicts(context: StepContext, settings: OutboxSettings, name: strin
   return !canCombine({ seen: context[of].sync.peers.get(name)?.seen ?? emptyContext(), ledger }, ours, ours.lacks)
 }
 
-/** Repeats the handshake with a source. If the two still differ, the upstream then causes a reset, and any other source refuses. */
+/**
+ * Repeats the handshake with a source. If the two still differ, the upstream then causes a reset, and any other source
+ * refuses.
+ */
 function compareAgain(context: StepContext, settings: OutboxSettings, name: string): void {
   if (name === context.outbox.upstream) endLinks(context, settings)
   else endLink(context, settings, name)
@@ -92,7 +99,10 @@ function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from
   receiveAsFollower(context, settings, from, isOtherForm ? { kind: 'again' } : body)
 }
 
-/** The upstream's ledger replaces this one, except for the changes that came from another server and are still to be passed on. */
+/**
+ * The upstream's ledger replaces this one, except for the changes that came from another server and are still to be
+ * passed on.
+ */
 function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, from: string, answer: Answer): void {
   const wasOpen = openSource(context, from) !== undefined
   const verdicts = { ...answer.verdicts }
@@ -124,7 +134,8 @@ export function openMutual(
     endLinks(context, settings)
     return
   }
-  // A merge would drop a removal that waits here. The link stays closed: the source would only give the same answer again.
+  // A merge would drop a removal that waits here. The link stays closed: the source would only give the same answer
+  // again.
   if (classes.some(of => waitsForMissing(context[of].sync.replica, verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>

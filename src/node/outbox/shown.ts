@@ -25,7 +25,10 @@ export function setReplica(context: StepContext, settings: ClassSettings, replic
   tell(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
 }
 
-/** Makes the replica confirmed state. The application's writer moves to the shown replica, so its changes may come back as news. */
+/**
+ * Makes the replica confirmed state. The application's writer moves to the shown replica, so its changes may come back
+ * as news.
+ */
 export function startFollower(
   context: StepContext,
   settings: ClassSettings,

@@ -133,7 +133,10 @@ export function lacksFor(context: StepContext, settings: ClassSettings, name: st
   return unite(lacksOf(context, settings), fieldsOf(context, settings, hiddenFor(context, name)))
 }
 
-/** Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw being deleted. */
+/**
+ * Returns the fields that this store has, and a peer may not read. Every store has some history: the text that it saw
+ * being deleted.
+ */
 export function hiddenFrom(context: StepContext, settings: ClassSettings, name: string): FieldSet {
   return hiddenFor(context, name).length === 0
     ? noFields

@@ -1,5 +1,6 @@
 /**
- * The state of the outbox protocol: this store's role, its peers, and for each class the ledger and the pending changes.
+ * The state of the outbox protocol: this store's role, its peers, and for each class the ledger and the pending
+ * changes.
  *
  * docs/internals/outbox.md explains the protocol.
  */
@@ -39,7 +40,9 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly role: Role
   /** True if it checks the changes of others. */
   readonly decides: boolean
-  /** True if it also has a server of its own. The storage remembers this, because a transport may not declare its role. */
+  /**
+   * True if it also has a server of its own. The storage remembers this, because a transport may not declare its role.
+   */
   readonly isEdge: boolean
   /** The owners of its earlier nodes. A tab without a name takes that of the storage. */
   readonly earlierOwners: readonly string[]
@@ -51,7 +54,9 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly contacts: OrderedMap<Contact>
   /** True once a peer has connected with which some fields are not shared. */
   readonly hidesFields: boolean
-  /** True once it has been more than a plain client. It has then loaded `serving.ts`, so no step waits for that code. */
+  /**
+   * True once it has been more than a plain client. It has then loaded `serving.ts`, so no step waits for that code.
+   */
   readonly isServing: boolean
   /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
   readonly upstream: string | undefined
@@ -80,7 +85,10 @@ export interface ClassOutbox {
   readonly voided?: readonly Reason[] | undefined
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
   readonly repaired: CausalContext
-  /** A follower's changes that no undo may revert: they have a veto or will become void, or their undo would bring back a void change. */
+  /**
+   * A follower's changes that no undo may revert: they have a veto or will become void, or their undo would bring back
+   * a void change.
+   */
   readonly irreversible: CausalContext
   readonly follower: Follower | undefined
   readonly disk: OutboxDisk
@@ -121,7 +129,10 @@ export interface Follower {
   readonly outbox: Outbox
   /** True if `shown` has changes that confirmed state lacks. */
   readonly hasPending: boolean
-  /** False if the authority may accept a pending change in another form than `shown` has, after a rebase or with lower stamps. */
+  /**
+   * False if the authority may accept a pending change in another form than `shown` has, after a rebase or with lower
+   * stamps.
+   */
   readonly isExact: boolean
   /** The dots that the authority has reported as saved since the last `follow`. */
   readonly durable: CausalContext
@@ -180,7 +191,10 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
   readonly hello: Hello | undefined
   /** True if it has asked for this store's role, and so does not assume one. */
   readonly hasAsked: boolean
-  /** True if the two exchange their changes by anti-entropy alone: they are equals, or the peer is of an earlier release. */
+  /**
+   * True if the two exchange their changes by anti-entropy alone: they are equals, or the peer is of an earlier
+   * release.
+   */
   readonly isDirect: boolean
   /** Set while this node follows it. */
   readonly source: Source | undefined

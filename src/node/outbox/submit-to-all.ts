@@ -36,8 +36,8 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
 }
 
 /**
- * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read all that this store
- * may. An edge sends them only to clients that follow it.
+ * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read
+ * all that this store may. An edge sends them only to clients that follow it.
  */
 function getsEntries(context: StepContext, settings: ClassSettings, name: string): boolean {
   const contact = contactOf(context, name)
@@ -55,14 +55,16 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
 /** Returns true if some entries may not go to a peer yet. */
 export function mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
   const contact = contactOf(context, name)
-  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own permissions.
+  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own
+  // permissions.
   if (context.outbox.decides && contact.isSink) return !contextLeq(dots, savedOf(context, of))
   return isServer(context.outbox, contact) && isLeftToAuthor(context, of, dots, contact.hello?.role === 'authority')
 }
 
 /**
- * Returns true if some changes of another user will probably reach the server without this store: their author is online, or an edge has
- * them. The server judges by the sender's permissions, so it should get them from there. A stall ends the wait.
+ * Returns true if some changes of another user will probably reach the server without this store: their author is
+ * online, or an edge has them. The server judges by the sender's permissions, so it should get them from there. A stall
+ * ends the wait.
  */
 function isLeftToAuthor(
   { self, outbox }: StepContext,

@@ -210,7 +210,8 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
   let [upTo, skipped] = [pages.length > 0 ? start : from, emptyContext()]
   for (const entry of source) {
     const dots = dotsOf(entry.delta)
-    // After a void, a restart must show the neighbor how each entry was settled. After a loss, it may lack one that it had taken.
+    // After a void, a restart must show the neighbor how each entry was settled. After a loss, it may lack one that it
+    // had taken.
     const isReturned = ((link.count > 0 && link.next !== undefined) || trustsTaken) && contextLeq(dots, link.received)
     const isPending = !isDecided(type, seen, ledger, entry.delta)
     // Only the authority knows whether it still has a change in a field that this store may no longer read.

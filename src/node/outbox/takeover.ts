@@ -1,5 +1,6 @@
 /**
- * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed state and outbox.
+ * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed
+ * state and outbox.
  */
 
 import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -44,7 +45,8 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
       (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
       to,
     )
-  // An edge's blank is no verdict. The entry itself must stay, so that its void is reported and later entries are rebased.
+  // An edge's blank is no verdict. The entry itself must stay, so that its void is reported and later entries are
+  // rebased.
   const outbox = contextsDisjoint(first.voids, subtractContexts(second.dots, second.voids))
     ? append(first, second)
     : [second, first].reduce(append, emptyOutbox(endOf(first)))

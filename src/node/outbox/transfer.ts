@@ -1,5 +1,6 @@
 /**
- * The voids and pending changes in an export. An import keeps pending changes separate, so each still gets its own verdict.
+ * The voids and pending changes in an export. An import keeps pending changes separate, so each still gets its own
+ * verdict.
  */
 
 import {
@@ -24,7 +25,10 @@ import { allEntries, withEntry } from './pages'
 import { awaitsServer } from './queries'
 import type { OutboxSettings } from './settings'
 
-/** Without a server, or with `isMerged`, pending changes are part of the version. Stores with equal content then export equal bytes. */
+/**
+ * Without a server, or with `isMerged`, pending changes are part of the version. Stores with equal content then export
+ * equal bytes.
+ */
 export function exportedOf(state: NodeState, type: AnyCrdt, of: DataClass, isMerged: boolean): Exported {
   const { ledger, follower } = state.outbox[of]
   const isApart = !isMerged && follower?.hasPending === true && awaitsServer(state)
@@ -50,8 +54,8 @@ export function settledHere(
 }
 
 /**
- * Adds the voids among some imported dots to the ledger. It must precede their blanks. Only an empty store takes the other voids too,
- * such as markers, because another one may have their changes in another form.
+ * Adds the voids among some imported dots to the ledger. It must precede their blanks. Only an empty store takes the
+ * other voids too, such as markers, because another one may have their changes in another form.
  */
 export function importVoids(
   context: StepContext,

@@ -24,7 +24,12 @@ import { lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './without-fields'
 
 /** What happens to a sync machine, but for the moment of it. */
-export type Told = SyncEvent<AnyCrdt> extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+export type Told =
+  SyncEvent<AnyCrdt> extends infer Event
+    ? Event extends unknown
+      ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
+      : never
+    : never
 
 /** Reads what is on disk, in the hands of a writer that is new: even incarnations are eventual, odd ones causal. */
 export function startClass(

@@ -1,8 +1,8 @@
 /**
  * When a node compacts a class of data: what all members have on disk needs no marks any more.
  *
- * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`), and what is
- * stable (`clocks/matrix-clock.ts`).
+ * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`),
+ * and what is stable (`clocks/matrix-clock.ts`).
  */
 
 import { contextOf, countDots } from '../../clocks/causal-context'
@@ -46,7 +46,10 @@ export function compactClass(
   keepOwn(context, settings, next, delta)
 }
 
-/** Only members count for what is stable. A client may have been offline, and have typed into a range that they have deleted. */
+/**
+ * Only members count for what is stable. A client may have been offline, and have typed into a range that they have
+ * deleted.
+ */
 export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
   const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - keptMs))
   const open = (horizon: Horizon): Horizon => Object.assign(copyReplicaMap(horizon), { isOpen: true, keepsAfter })

@@ -1,8 +1,9 @@
 /**
- * What of a class of data goes to disk: one record for all that was made and joined since the last, merged with its neighbours
- * while they are small.
+ * What of a class of data goes to disk: one record for all that was made and joined since the last, merged with its
+ * neighbours while they are small.
  *
- * So reading costs what the state costs, and no write costs the state. Left out: when to write (`class-data.ts`), and the start (`load.ts`).
+ * So reading costs what the state costs, and no write costs the state. Left out: when to write (`class-data.ts`), and
+ * the start (`load.ts`).
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -27,7 +28,9 @@ export const emptyDisk: () => ClassDisk<never> = /* @__PURE__ */ once(() => {
   return { gathered: undefined, writing: undefined, records: [], next: 1, saved: emptyContext(), isReplaced: false }
 })
 
-/** The key of a record. That of one which replaces all before it says so, since it must not be read together with them. */
+/**
+ * The key of a record. That of one which replaces all before it says so, since it must not be read together with them.
+ */
 export function recordKey(of: DataClass, number: number | '', isWhole = false): string {
   return isWhole ? `${of}/whole/${number}` : `${of}/${number}`
 }
@@ -43,7 +46,10 @@ export function gather<T extends AnyCrdt>(
   return { gathered: { delta, bytes, older }, writing, records, next, saved, isReplaced }
 }
 
-/** The next record, with its bytes, which are none where nothing is kept; undefined when there is nothing to write or a write is under way. */
+/**
+ * The next record, with its bytes, which are none where nothing is kept; undefined when there is nothing to write or a
+ * write is under way.
+ */
 export function nextRecord<T extends AnyCrdt>(
   type: T,
   { gathered, writing, records, next, isReplaced }: ClassDisk<T>,
@@ -75,7 +81,10 @@ export function nextRecord<T extends AnyCrdt>(
   }
 }
 
-/** Returns the size that a record counts as. Repetitive text packs to almost nothing, and must not be packed again with each keystroke. */
+/**
+ * Returns the size that a record counts as. Repetitive text packs to almost nothing, and must not be packed again with
+ * each keystroke.
+ */
 export function weightOf<T extends AnyCrdt>(type: T, { state }: Delta<T>, { length }: Uint8Array): number {
   return length > mergedMax / 2 ? length : Math.max(length, bytesOf(type, state) >> 2)
 }

@@ -1,9 +1,11 @@
 /**
- * Hands the writers of a node over to its next start, so that a page that is reloaded ten times does not add ten writers to its data.
+ * Hands the writers of a node over to its next start, so that a page that is reloaded ten times does not add ten
+ * writers to its data.
  *
- * A node that ends writes a record that names its writers and their last changes, and uses new writers from then on. The next start
- * deletes the record. Once that is on disk, and only if exactly these changes are here, it goes on as the same writers. So at any moment
- * at most one node may use them, also after a crash. Left out: storages that can be copied or restored; they have no `uncopiedId`.
+ * A node that ends writes a record that names its writers and their last changes, and uses new writers from then on.
+ * The next start deletes the record. Once that is on disk, and only if exactly these changes are here, it goes on as
+ * the same writers. So at any moment at most one node may use them, also after a crash. Left out: storages that can be
+ * copied or restored; they have no `uncopiedId`.
  */
 
 import { emptyContext, highestOf, prefixOf } from '../../clocks/causal-context'
@@ -42,7 +44,9 @@ export function findWriters(context: StepContext, { records, uncopiedId, wallMs 
   context.handover = { uncopiedId, found: { record, writers, token, lacks: context.partial.lacks } }
 }
 
-/** Goes on as the writers that were found, if all writes up to this token are on disk and their record is among them. */
+/**
+ * Goes on as the writers that were found, if all writes up to this token are on disk and their record is among them.
+ */
 export function takeOver(context: StepContext, settings: Classes, token: number): void {
   const { uncopiedId, found } = context.handover ?? {}
   if (uncopiedId === undefined || found === undefined || found.token > token) return

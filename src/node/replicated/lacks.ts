@@ -53,7 +53,10 @@ export function setLacks(context: StepContext, settings: Classes, of: DataClass,
   persist(context, lacksRecord, lacks.length === 0 ? undefined : encodeLacks(lacks))
 }
 
-/** Returns an imported version without the fields that this node lacks. From now on, this node also lacks those of the import. */
+/**
+ * Returns an imported version without the fields that this node lacks. From now on, this node also lacks those of the
+ * import.
+ */
 export function joinable(
   context: StepContext,
   settings: Classes,

@@ -36,11 +36,12 @@ export interface Loaded<T extends AnyCrdt> {
 /**
  * Reads and joins all records of a class, but for those of a newer format, which stay as they are.
  *
- * Each key is written once and then deleted. So of a torn write nothing is there, and a record that is there although it is called torn
- * was being deleted: it is whole.
+ * Each key is written once and then deleted. So of a torn write nothing is there, and a record that is there although
+ * it is called torn was being deleted: it is whole.
  *
- * A causal record that comes after a damaged one might hold effects without their causes, and so might one after a kept one. What
- * a program writes that could not read the kept ones does not build on them, which marks say; so marked ones are read last.
+ * A causal record that comes after a damaged one might hold effects without their causes, and so might one after a kept
+ * one. What a program writes that could not read the kept ones does not build on them, which marks say; so marked ones
+ * are read last.
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
@@ -56,7 +57,8 @@ export function load<T extends AnyCrdt>(
   const wholes = numbersOf(recordKey(of, '', true), keys)
   const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
   const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
-  // If a record that replaces the earlier ones is damaged, those are read. One with the right checksum is decoded once, in its turn.
+  // If a record that replaces the earlier ones is damaged, those are read. One with the right checksum is decoded once,
+  // in its turn.
   const start = wholes.findLast(number => {
     const bytes = records.get(keyOf(number))
     return bytes !== undefined && (isWhole(bytes) || read(type, keyOf(number), bytes) !== 'damaged')
@@ -90,7 +92,17 @@ export function load<T extends AnyCrdt>(
   const marksOf = (numbers: readonly number[]) => numbers.map(number => markKey(of, number))
   return {
     version,
-    disk: last === undefined ? emptyDisk() : { gathered: undefined, writing: undefined, records: found, next: last + 1, saved: version.seen, isReplaced: false }, // biome-ignore format: one line
+    disk:
+      last === undefined
+        ? emptyDisk()
+        : {
+            gathered: undefined,
+            writing: undefined,
+            records: found,
+            next: last + 1,
+            saved: version.seen,
+            isReplaced: false,
+          },
     damaged,
     kept: kept.map(keyOf),
     useless: [...damaged, ...useless, ...marksOf(marked.filter(number => !kept.includes(number)))],
@@ -99,7 +111,10 @@ export function load<T extends AnyCrdt>(
   }
 }
 
-/** An empty record that says of a kept one: what was written after it by a program that could not read it does not build on it. */
+/**
+ * An empty record that says of a kept one: what was written after it by a program that could not read it does not build
+ * on it.
+ */
 function markKey(of: DataClass, number: number | ''): string {
   return `${of}/kept/${number}`
 }

@@ -1,5 +1,6 @@
 /**
- * Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its request.
+ * Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its
+ * request.
  */
 
 import { highestOf } from '../../clocks/causal-context'

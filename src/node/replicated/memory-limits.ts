@@ -1,9 +1,9 @@
 /**
  * What a field and a store may hold in memory: a change that would exceed it is rejected, whoever makes it.
  *
- * Counted is the state with all that is kept of deleted content, and the history of writers. To count costs more than a keystroke,
- * so of the latest version it is known how much it takes at most: what was counted last, and what was added since, estimated high.
- * Only where that does not fit is it counted again.
+ * Counted is the state with all that is kept of deleted content, and the history of writers. To count costs more than a
+ * keystroke, so of the latest version it is known how much it takes at most: what was counted last, and what was added
+ * since, estimated high. Only where that does not fit is it counted again.
  */
 
 import { type CausalContext, emptyContext, type Runs } from '../../clocks/causal-context'
@@ -39,8 +39,8 @@ export interface Growth {
 }
 
 /**
- * The upper bound of each store's latest version, by its dots, which determine the state. The last one stays outside the map,
- * because writing a weak entry for each change would cost a twentieth of its time.
+ * The upper bound of each store's latest version, by its dots, which determine the state. The last one stays outside
+ * the map, because writing a weak entry for each change would cost a twentieth of its time.
  */
 const bounds = /* @__PURE__ */ new WeakMap<object, number>()
 const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Number.POSITIVE_INFINITY }
@@ -110,11 +110,23 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   const [old, next] = [before.state as StructState, after.state as StructState]
   const over: Over[] = fieldsAcross(type, old, next).map(({ name, parts }) => {
     const [had, has] = [heapSize(parts[0]), heapSize(parts[1])]
-    return { what: `${show(name)} would take ${has} bytes of memory, and a field`, had, has, most: fieldBytesMax, option: 'fieldBytesMax' } // biome-ignore format: one line
+    return {
+      what: `${show(name)} would take ${has} bytes of memory, and a field`,
+      had,
+      has,
+      most: fieldBytesMax,
+      option: 'fieldBytesMax',
+    }
   })
   const had = heapSize(old) + historyBytes(before.seen) + elsewhere
   const has = bytes + historyBytes(after.seen) + elsewhere
-  over.push({ what: `All data would take ${has} bytes of memory, and this store`, had, has, most: storeBytesMax, option: 'storeBytesMax' }) // biome-ignore format: one line
+  over.push({
+    what: `All data would take ${has} bytes of memory, and this store`,
+    had,
+    has,
+    most: storeBytesMax,
+    option: 'storeBytesMax',
+  })
   const exceeded = over.find(({ had, has, most }) => has > most && has > had)
   if (exceeded !== undefined && !isRemoval(growth, exceeded)) {
     const { what, most, option } = exceeded
@@ -160,7 +172,13 @@ export function joinProblem(
   const before = shownOf(state, 'causal')
   const after = merge(type, before, causal)
   if (after === before) return undefined
-  return sizeProblem(limits, { type, before, after, delta: causal, elsewhere: elsewhere(state, 'causal') + heapSize(eventual.state) }) // biome-ignore format: one line
+  return sizeProblem(limits, {
+    type,
+    before,
+    after,
+    delta: causal,
+    elsewhere: elsewhere(state, 'causal') + heapSize(eventual.state),
+  })
 }
 
 /** The memory that a message about a class may take, which may repeat what is here; and what the other data take. */
@@ -178,7 +196,10 @@ export function memoryFor(
   const ofFields = fieldBytesMax * Math.max(1, held, announced?.length ?? 0)
   const ofStore = storeBytesMax - others
   const bytes = Math.max(removalBytes, Math.min(ofFields, ofStore))
-  return { elsewhere: others, room: { bytes, option: ofFields < ofStore ? 'limits.fieldBytesMax' : 'limits.storeBytesMax' } } // biome-ignore format: one line
+  return {
+    elsewhere: others,
+    room: { bytes, option: ofFields < ofStore ? 'limits.fieldBytesMax' : 'limits.storeBytesMax' },
+  }
 }
 
 /** The memory of an immutable value, counted once. */

@@ -1,5 +1,6 @@
 /**
- * Eventual and causal data: requests, messages, timers and writes. Each of the two classes has a replica, a sync machine and records.
+ * Eventual and causal data: requests, messages, timers and writes. Each of the two classes has a replica, a sync
+ * machine and records.
  *
  * `outbox/part.ts` decides which peers the machines talk to.
  */

@@ -1,5 +1,6 @@
 /**
- * Sends confirmed state to peers with a `read` list or without history. Peers that lack the same share a copy, with a sync machine of its own.
+ * Sends confirmed state to peers with a `read` list or without history. Peers that lack the same share a copy, with a
+ * sync machine of its own.
  *
  * A copy only sends. The changes of its peers arrive whole, as entries.
  */

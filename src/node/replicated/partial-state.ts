@@ -25,7 +25,9 @@ export interface PartialState {
   readonly withUnknown: readonly DataClass[]
 }
 
-/** A class without some fields or without history, and the machine that sends it to all peers with those permissions. */
+/**
+ * A class without some fields or without history, and the machine that sends it to all peers with those permissions.
+ */
 export interface PartialCopy {
   readonly number: number
   readonly of: DataClass
@@ -62,7 +64,10 @@ export function syncWith(node: OfNode, of: DataClass, peer: string): SyncView<An
   return (copyFor(node, of, peer) ?? node[of]).sync
 }
 
-/** The peers of a class of data, whatever is shared with them. The same map while there are no partial copies and nothing changes. */
+/**
+ * The peers of a class of data, whatever is shared with them. The same map while there are no partial copies and
+ * nothing changes.
+ */
 export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKnowledge> {
   const { copies } = node.partial
   const { peers } = node[of].sync
@@ -88,7 +93,8 @@ interface OfClass {
 /**
  * Returns the fields of a class that a list stands for.
  *
- * A `read` rule counts only once the class has a field that it may hide. Until then the peer has the whole class, and can forward all of it.
+ * A `read` rule counts only once the class has a field that it may hide. Until then the peer has the whole class, and
+ * can forward all of it.
  */
 export function fieldsOf(node: Pick<OfNode, 'partial'>, { of, type }: OfClass, list: readonly string[]): FieldSet {
   if (list.length === 0) return noFields
@@ -112,7 +118,10 @@ export function lacksOf(node: Pick<OfNode, 'partial'>, settings: OfClass): Field
 /** The fields of registers whose name is not that of a field. */
 export type Groups = { readonly [key: string]: readonly string[] }
 
-/** Returns true if a list hides every field of a register. If it hides only some, the content decides (`strong/hidden-entries.ts`). */
+/**
+ * Returns true if a list hides every field of a register. If it hides only some, the content decides
+ * (`strong/hidden-entries.ts`).
+ */
 export function hidesAll(groups: Groups, key: string, hidden: readonly string[]): boolean {
   return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).every(name => isHidden(hidden, name))
 }

@@ -1,5 +1,6 @@
 /**
- * The code of a store that sends confirmed state to others: a server, or one of several equal peers. A store loads it on first use.
+ * The code of a store that sends confirmed state to others: a server, or one of several equal peers. A store loads it
+ * on first use.
  */
 
 import type { Delta } from '../../replica/replica'
@@ -35,7 +36,9 @@ export interface OldStorage {
   mergeAside(context: StepContext, settings: ClassSettings): void
 }
 
-/** The code of replicated data that is loaded on first use. A getter throws until then, and the caller repeats the step. */
+/**
+ * The code of replicated data that is loaded on first use. A getter throws until then, and the caller repeats the step.
+ */
 export interface ReplicatedCode {
   readonly sync: SyncExtensions
   readonly peers: () => typeof peers

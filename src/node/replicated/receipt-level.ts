@@ -1,8 +1,8 @@
 /**
  * How far a change has come: on which disks it is, as far as this node has been told.
  *
- * Levels are data, and what is reached is a pure function of what members say that they have saved. Left out: waiting for a
- * level, which is the shell's.
+ * Levels are data, and what is reached is a pure function of what members say that they have saved. Left out: waiting
+ * for a level, which is the shell's.
  */
 
 import type { Dot } from '../../clocks/dot'

@@ -1,5 +1,6 @@
 /**
- * What a node knows about the changes that were made on it: how far they have come, found by operation id, also after a restart.
+ * What a node knows about the changes that were made on it: how far they have come, found by operation id, also after a
+ * restart.
  */
 
 import { versionOf } from '../../clocks/causal-context'

@@ -63,7 +63,18 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
         extensions,
       )
     }
-    return { of, type, machine: machineOf(type), machineOf, judge: ruleFor(of, type), peers, groupMs, isVolatile, isReliable, isOrdered: delivery === 'causal' } // biome-ignore format: one line
+    return {
+      of,
+      type,
+      machine: machineOf(type),
+      machineOf,
+      judge: ruleFor(of, type),
+      peers,
+      groupMs,
+      isVolatile,
+      isReliable,
+      isOrdered: delivery === 'causal',
+    }
   }
   return {
     eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),

@@ -1,5 +1,6 @@
 /**
- * Chooses what a copy without history sends for a change. docs/internals/outbox.md#clients-without-history explains the cases.
+ * Chooses what a copy without history sends for a change. docs/internals/outbox.md#clients-without-history explains the
+ * cases.
  */
 
 import { type CausalContext, contextLeq, contextsDisjoint, hasSeen } from '../../clocks/causal-context'
@@ -16,7 +17,8 @@ import { goneOf, type SequenceState } from '../../types/sequences/state'
 import type { PartialCopy } from './partial-state'
 
 /**
- * Returns a delta that has the effect of `gained` on the copy and its peers, and no hidden text. Most changes are returned as they are.
+ * Returns a delta that has the effect of `gained` on the copy and its peers, and no hidden text. Most changes are
+ * returned as they are.
  *
  * @param whole Returns the fields of the copy with their history.
  */
@@ -39,7 +41,10 @@ const needsDeleteLogs = ({ revivals, floor, pending }: SequenceState, hasRevival
 const deletesOwn = ({ writerLogs, pending }: SequenceState, dots: CausalContext): boolean =>
   !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), dots)
 
-/** Returns true if a part of a change with some dots has no hidden text, and has its effect on any state without history. */
+/**
+ * Returns true if a part of a change with some dots has no hidden text, and has its effect on any state without
+ * history.
+ */
 export function isPlainEdit(edit: unknown, dots: CausalContext): boolean {
   return sequencesIn(edit).every(
     each => !needsDeleteLogs(each, true) && !deletesOwn(each, dots) && each.pending.patches.length === 0,
@@ -51,8 +56,8 @@ export const hasRevivals = ({ state }: Delta<AnyCrdt>): boolean => revivalsIn(st
 /**
  * Returns true if a peer without history may be unable to reach a version by a merge.
  *
- * It ends the revocation of an element that stays hidden, and that is final. A later undo shows the element with its own content. But
- * that undo may have no content, be ended, or have another child than the one that shows.
+ * It ends the revocation of an element that stays hidden, and that is final. A later undo shows the element with its
+ * own content. But that undo may have no content, be ended, or have another child than the one that shows.
  *
  * @param gained All that the peer lacks, if that is known. An ending has no dot, so otherwise each one counts as new.
  */

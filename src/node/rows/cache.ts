@@ -1,8 +1,9 @@
 /**
  * Keeps the rows of a follower at the version of its confirmed state.
  *
- * The invariant: a row that a pending change touches stays, and has exactly those entries of the outbox that are decided. Patches ensure
- * that for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
+ * The invariant: a row that a pending change touches stays, and has exactly those entries of the outbox that are
+ * decided. Patches ensure that for the rows that the upstream sends. In all other rows, an entry is merged here when it
+ * is decided.
  */
 
 import {
@@ -106,7 +107,8 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
 export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
 
 /**
- * Adds the rows of another store of the same user. Of a row that both should have, the later version stays, also if that is its absence.
+ * Adds the rows of another store of the same user. Of a row that both should have, the later version stays, also if
+ * that is its absence.
  */
 export function combine(draft: Draft, offered: Offered): void {
   const { context, of } = draft
@@ -157,7 +159,10 @@ function* changesWith(
   for (const { delta } of logItems(outbox.recent)) if (has(delta)) yield delta
 }
 
-/** Merges decided entries into the rows that lack them. A row that was not held is kept only as long as something needs it. */
+/**
+ * Merges decided entries into the rows that lack them. A row that was not held is kept only as long as something needs
+ * it.
+ */
 function mergeEntries(
   draft: Draft,
   outbox: Outbox,
@@ -218,7 +223,9 @@ function remove(draft: Draft, map: RowMap, key: string): void {
   draft.kept.delete(rowId(map, key))
 }
 
-/** Removes the rows with dots that confirmed state lacks, after that was replaced. Such a version could not be saved. */
+/**
+ * Removes the rows with dots that confirmed state lacks, after that was replaced. Such a version could not be saved.
+ */
 export function removeUnconfirmed(draft: Draft, isSuspect: (id: string) => boolean): void {
   const { context, of } = draft
   const { seen } = confirmedOf(context, of)

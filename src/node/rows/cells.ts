@@ -17,8 +17,8 @@ export function whyNoRows(type: AnyCrdt, guarantee: string): string | undefined 
 export const isMap = (type: AnyCrdt): boolean => /^(lww|mv|or)Map$/.test((type.lens?.shape ?? type).tag)
 
 /**
- * Returns the row in a cell, or undefined. Under `onConflict`, a deleted row keeps its content, which an undo or a new row under the same
- * key can show again. So it still counts as a row, for the question of who may read it.
+ * Returns the row in a cell, or undefined. Under `onConflict`, a deleted row keeps its content, which an undo or a new
+ * row under the same key can show again. So it still counts as a row, for the question of who may read it.
  */
 export function contentOf(show: Show<unknown, unknown>, key: string, cell: unknown): unknown {
   return cell !== undefined && (show.shows(cell) || hasDeletionMarks(cell)) ? show.value(cell, key) : undefined

@@ -1,7 +1,8 @@
 /**
  * Asks the upstream for the rows that this store, its followers and its neighbors want.
  *
- * Tabs hold each other's rows, because only one of them has the storage, and because each may have to settle the other's entries.
+ * Tabs hold each other's rows, because only one of them has the storage, and because each may have to settle the
+ * other's entries.
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'

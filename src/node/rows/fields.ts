@@ -100,8 +100,8 @@ const strippedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 )
 
 /**
- * Returns a cell without deleted text, and for an `lwwMap` without the writes that have lost. Those may be from a time when the row was
- * another user's.
+ * Returns a cell without deleted text, and for an `lwwMap` without the writes that have lost. Those may be from a time
+ * when the row was another user's.
  */
 export function withoutPast({ type, cell: cellType }: RowMap, cell: unknown): unknown {
   if (type.tag !== 'lwwMap') return cellType.withoutHistory ? strippedBy(cellType)(cell as object) : cell

@@ -1,8 +1,8 @@
 /**
  * Marks the maps of which a store holds only some rows.
  *
- * A marker is a name in a list of hidden fields, like the history of a class. So stores with different markers never mix their data, a
- * store resets when its markers change, and a member cannot have any.
+ * A marker is a name in a list of hidden fields, like the history of a class. So stores with different markers never
+ * mix their data, a store resets when its markers change, and a member cannot have any.
  */
 
 import { type FieldSet, fieldSet, historyOf, isHistory, unite } from '../field-set'

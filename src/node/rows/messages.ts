@@ -57,7 +57,9 @@ export interface PatchPart {
 export const patchModes = ['next', 'first', 'offer'] as const
 
 export interface PatchEnd extends Omit<FilterChange, 'kind'> {
-  /** `first` starts a stream, and replaces all filters. An `offer` has all rows of a neighbor that has no server either. */
+  /**
+   * `first` starts a stream, and replaces all filters. An `offer` has all rows of a neighbor that has no server either.
+   */
   readonly mode: (typeof patchModes)[number]
   /** The number of dots that the server had. */
   readonly position: number

@@ -1,7 +1,8 @@
 /**
  * Finds what a follower lacks of its rows.
  *
- * The sender keeps no list of a follower's rows. Filters and read rules are pure, so it evaluates them on the version of the last patch.
+ * The sender keeps no list of a follower's rows. Filters and read rules are pure, so it evaluates them on the version
+ * of the last patch.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

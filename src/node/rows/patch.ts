@@ -104,7 +104,9 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
   }
 }
 
-/** Returns the delta of a step, if a follower can apply it to single rows. A removal that waits needs the whole version. */
+/**
+ * Returns the delta of a step, if a follower can apply it to single rows. A removal that waits needs the whole version.
+ */
 function gainOf(
   { rowGains }: RowsContext,
   type: AnyCrdt,
@@ -188,7 +190,17 @@ export function patchFor(
   const told = joinContexts(stream.told, dotsBy(now.seen, owed.ids))
   return {
     parts: parts.map((rows, at) => ({ of, round, rows, end: at === parts.length - 1 ? end : undefined })),
-    stream: { round, maps, mode: mode === 'offer' ? mode : 'next', served: filters, base: undefined, isDue: false, needed, owed: emptyContext(), told }, // biome-ignore format: one line
+    stream: {
+      round,
+      maps,
+      mode: mode === 'offer' ? mode : 'next',
+      served: filters,
+      base: undefined,
+      isDue: false,
+      needed,
+      owed: emptyContext(),
+      told,
+    },
   }
 }
 

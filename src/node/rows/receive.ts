@@ -1,5 +1,6 @@
 /**
- * Collects the patches that a follower receives, and applies each as soon as anti-entropy has brought the rest of its changes.
+ * Collects the patches that a follower receives, and applies each as soon as anti-entropy has brought the rest of its
+ * changes.
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -58,7 +59,10 @@ function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
   })
 }
 
-/** Adds the dots of a patch to confirmed state, as a change without content that its sender's sync machine could have sent. */
+/**
+ * Adds the dots of a patch to confirmed state, as a change without content that its sender's sync machine could have
+ * sent.
+ */
 function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, parts }: Patch): void {
   const { type } = settings[of]
   const { replica, peers, session: to } = context[of].sync
@@ -95,7 +99,9 @@ function offeredIn({ maps }: Draft, { parts, end }: Patch): Offered {
 const rowsIn = ({ maps }: Draft, { state }: Delta<AnyCrdt>): Table =>
   maps.reduce<Table>((all, map) => withCells(all, map, cellsIn(state, map)), [])
 
-/** An import puts its rows into confirmed state, which anti-entropy would then take for deleted. They move out of it. */
+/**
+ * An import puts its rows into confirmed state, which anti-entropy would then take for deleted. They move out of it.
+ */
 function moveImported(draft: Draft): void {
   const { context, settings, of, maps } = draft
   const { replica } = context[of].sync

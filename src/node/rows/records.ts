@@ -84,7 +84,10 @@ export function changedRecords(
   return [Array.from(records, ([key, value]) => ({ key, value })), next]
 }
 
-/** The rows on disk belong to the confirmed state on disk. So they wait while that has gathered changes, and are written with them. */
+/**
+ * The rows on disk belong to the confirmed state on disk. So they wait while that has gathered changes, and are written
+ * with them.
+ */
 export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   const { table, loaded, position, disk } = context.rows[of]
   const isSaved = table === disk.saved?.table && loaded === disk.saved.loaded && position === disk.saved.position
@@ -94,7 +97,10 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
   setCache(context, of, { disk: next })
 }
 
-/** Rows are a cache. After a damaged record, the others stay, but no filter is complete until the upstream has compared them. */
+/**
+ * Rows are a cache. After a damaged record, the others stay, but no filter is complete until the upstream has compared
+ * them.
+ */
 export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
   const { type } = settings[of]
   const maps = settings.maps.filter(map => map.of === of)

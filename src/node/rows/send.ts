@@ -1,6 +1,6 @@
 /**
- * Sends each follower its rows. A patch leaves before the anti-entropy message with the other fields of its changes, and waits for that
- * at the follower. So both take effect in one step.
+ * Sends each follower its rows. A patch leaves before the anti-entropy message with the other fields of its changes,
+ * and waits for that at the follower. So both take effect in one step.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
@@ -78,7 +78,10 @@ function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<st
 const isBehind = ({ queue, streams }: Sink): boolean =>
   queue.length > 0 || classes.some(of => streams?.[of]?.isDue === true)
 
-/** Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer that is behind wait. */
+/**
+ * Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer that is
+ * behind wait.
+ */
 function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEffect[]>): void {
   const { due } = context.rows
   const later: NodeEffect[] = []

@@ -71,7 +71,10 @@ export function receiveFilters(context: RowsContext, peer: string, { added, remo
 
 const everyRow = /* @__PURE__ */ memoByIdentity(({ name }: RowMap) => filterOf(name, {}))
 
-/** Returns the filters of a follower in one class. Of a map that it does not load on demand, it gets all rows that it may read. */
+/**
+ * Returns the filters of a follower in one class. Of a map that it does not load on demand, it gets all rows that it
+ * may read.
+ */
 export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
   return maps.flatMap(map =>
     want?.onDemand.includes(map.name) ? [...wanted.values()].filter(({ field }) => field === map.name) : everyRow(map),

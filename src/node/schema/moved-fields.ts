@@ -1,5 +1,6 @@
 /**
- * Rejects a schema that looks for the stored data of a field under another guarantee or group, where it would show as empty.
+ * Rejects a schema that looks for the stored data of a field under another guarantee or group, where it would show as
+ * empty.
  */
 
 import { invariant, show } from '../../core/base/error'

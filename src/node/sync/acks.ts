@@ -11,10 +11,16 @@ import { none, sessionUnit, unknownPeer } from './sync-state'
 export const quietMs = 1500
 /** It also acknowledges before so many messages have arrived, or their share of the window: the sender stops at 256. */
 const messagesMax = 192
-/** A client that only receives waits this many times `ackMs`. Others may have a server of an earlier release, which would resend. */
+/**
+ * A client that only receives waits this many times `ackMs`. Others may have a server of an earlier release, which
+ * would resend.
+ */
 export const plainClientFactor = 4
 
-/** Schedules an acknowledgement. On an unreliable network it is sent at once. `patientBytes` is the size of a message that can wait for it. */
+/**
+ * Schedules an acknowledgement. On an unreliable network it is sent at once. `patientBytes` is the size of a message
+ * that can wait for it.
+ */
 export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number): void {
   const { options, state, nowMs } = step
   const { isReliable, batchMs, windowBytes } = options

@@ -1,5 +1,6 @@
 /**
- * Applies a peer's delta: decodes it, filters it and joins it with the replica. If a check fails, the step only reports that.
+ * Applies a peer's delta: decodes it, filters it and joins it with the replica. If a check fails, the step only reports
+ * that.
  */
 
 import {
@@ -53,7 +54,9 @@ export function applyBytes(step: Step, peer: PeerDraft, life: SyncSession, bytes
   return catchInvalid(step, peer, apply) ?? false
 }
 
-/** Applies a decoded delta. Returns true if the replica has it now. Throws for a fork, so call it within `catchInvalid`. */
+/**
+ * Applies a decoded delta. Returns true if the replica has it now. Throws for a fork, so call it within `catchInvalid`.
+ */
 export function applyDelta(
   step: Step,
   peer: PeerDraft,
@@ -106,7 +109,10 @@ export function record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry
   state.replica = bytes > heldBytesMax ? withoutLog(replica) : replica
 }
 
-/** Reports a peer's bytes that are invalid, forked or of a newer schema, and then returns undefined. Other errors pass through. */
+/**
+ * Reports a peer's bytes that are invalid, forked or of a newer schema, and then returns undefined. Other errors pass
+ * through.
+ */
 export function catchInvalid<Result>(step: Step, peer: PeerDraft, take: () => Result): Result | undefined {
   try {
     return take()
@@ -122,8 +128,8 @@ export function catchInvalid<Result>(step: Step, peer: PeerDraft, take: () => Re
 }
 
 /**
- * Returns what a version has gained, as a delta for any peer. If a gap was filled, that is the whole state: a difference would claim
- * the changes beyond the gap without their removals.
+ * Returns what a version has gained, as a delta for any peer. If a gap was filled, that is the whole state: a
+ * difference would claim the changes beyond the gap without their removals.
  */
 export function newsFor<T extends AnyCrdt>(type: T, merged: Replica<T>, before: Replica<T>): Delta<T> {
   const added = diff(type, merged, before)

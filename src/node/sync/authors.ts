@@ -1,5 +1,6 @@
 /**
- * Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other clients are spared.
+ * Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other
+ * clients are spared.
  */
 import { type CausalContext, versionOf } from '../../clocks/causal-context'
 import { replicaIdParts } from '../../clocks/replica-id'
@@ -39,9 +40,9 @@ function mayWait({ state }: Step, name: string): boolean {
 }
 
 /**
- * Adds the sender and the writers of some changes. A writer may have moved here from the server that forwards its changes.
- * Without changes, it adds the receiver of a handshake, which may have been the first to have what is not saved here yet.
- * No client was the first to have this node's own changes.
+ * Adds the sender and the writers of some changes. A writer may have moved here from the server that forwards its
+ * changes. Without changes, it adds the receiver of a handshake, which may have been the first to have what is not
+ * saved here yet. No client was the first to have this node's own changes.
  */
 export function addAuthors(step: Step, name: string, seen?: CausalContext): void {
   const { state } = step

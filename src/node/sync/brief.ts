@@ -41,7 +41,8 @@ export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined
 }
 
 /**
- * The delta that a short form stands for; of one that the replica has, what it has seen; undefined if the replica lacks the change before.
+ * The delta that a short form stands for; of one that the replica has, what it has seen; undefined if the replica lacks
+ * the change before.
  *
  * @throws DecodeError when it is malformed.
  */

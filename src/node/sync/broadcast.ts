@@ -1,8 +1,9 @@
 /**
  * Many clients of a server share one message.
  *
- * A peer is *in step* when it has been sent every change. Such peers share one record of messages in flight, so a change costs no memory
- * per peer. A peer is detached when it sends something, lags or already has a change, and rejoins when it has caught up.
+ * A peer is *in step* when it has been sent every change. Such peers share one record of messages in flight, so a
+ * change costs no memory per peer. A peer is detached when it sends something, lags or already has a change, and
+ * rejoins when it has caught up.
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
@@ -22,8 +23,8 @@ import type { Peer } from './sync-state'
 const entriesMax = 64
 
 /**
- * Sends one message to all peers that are in step or can rejoin, if it is due. Without such peers it only advances the shared position.
- * Returns the peers that it has not served.
+ * Sends one message to all peers that are in step or can rejoin, if it is due. Without such peers it only advances the
+ * shared position. Returns the peers that it has not served.
  */
 export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   const { state, nowMs } = step
@@ -79,7 +80,10 @@ function isInStep(step: Step, peer: Peer, out: OutStream): boolean {
   return out.next >= out.singlyUpTo && !isByWriter(step, peer) && !isFarBehind(step, peer, out)
 }
 
-/** Lets a client rejoin with its acknowledgement. Otherwise the next change would wait until a thousand clients are copied. */
+/**
+ * Lets a client rejoin with its acknowledgement. Otherwise the next change would wait until a thousand clients are
+ * copied.
+ */
 export function rejoin(step: Step, peer: Receiver): void {
   const { options, state } = step
   if (!options.isReliable || peer.role !== 'client') return
@@ -116,7 +120,12 @@ function withBroadcast({ flights, first }: SharedStream, flight: SharedFlight, w
   while (gone < all.length - 1 && (all.length - gone > flightsMax || bytes > windowBytes))
     bytes -= (all[gone++] as SharedFlight).bytes
   const { upTo: next, sentMs } = flight
-  return { next, flights: gone === 0 ? all : all.slice(gone), first: gone === 0 ? first : (all[gone - 1] as SharedFlight).upTo, sentMs } // biome-ignore format: one line
+  return {
+    next,
+    flights: gone === 0 ? all : all.slice(gone),
+    first: gone === 0 ? first : (all[gone - 1] as SharedFlight).upTo,
+    sentMs,
+  }
 }
 
 /** Returns true if a peer has not acknowledged a broadcast that was dropped. */

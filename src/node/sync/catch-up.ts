@@ -1,8 +1,8 @@
 /**
  * Brings a peer up to date without the outbox.
  *
- * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox. It is released
- * when its last recipient acknowledges it.
+ * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox.
+ * It is released when its last recipient acknowledges it.
  */
 
 import { contextsDisjoint } from '../../clocks/causal-context'
@@ -40,7 +40,10 @@ function hasNothing({ state }: Step, { seen }: Peer): boolean {
 /** Up to this many changes are sent instead of a snapshot. */
 const fewChanges = 8
 
-/** Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the client). */
+/**
+ * Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the
+ * client).
+ */
 function needsSnapshot(step: Step, peer: Peer, { next, flights, singlyUpTo }: OutStream): boolean {
   const { outbox } = step.state
   if (!step.options.isReliable || peer.role !== 'client' || flights.length > 0 || next < singlyUpTo) return false
@@ -67,7 +70,10 @@ export function catchUp(step: Step, peer: Receiver): void {
   }
 }
 
-/** After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if it does not. */
+/**
+ * After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if
+ * it does not.
+ */
 function sendBegin(step: Step, peer: Receiver): boolean {
   const { type, largeEntries, windowBytes } = step.options
   const { begin, replica, outbox } = step.state
@@ -81,7 +87,10 @@ function sendBegin(step: Step, peer: Receiver): boolean {
 
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
-/** Sends a delta in one message or in fragments. If it is large and no comparison has `found` it, one looks for a smaller difference. */
+/**
+ * Sends a delta in one message or in fragments. If it is large and no comparison has `found` it, one looks for a
+ * smaller difference.
+ */
 function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
   const lacking = { upTo: outboxEnd(step.state.outbox), delta }
@@ -139,7 +148,10 @@ export function startFragments(step: Step, peer: Receiver, lacking?: Lacking): v
   if (isReady(step, 'fragments')) step.extensions.fragments().begin(step, peer, lacking)
 }
 
-/** Returns true if this step may call the getter of an extension. Otherwise it leaves the sending to the `batch` timer, which may. */
+/**
+ * Returns true if this step may call the getter of an extension. Otherwise it leaves the sending to the `batch` timer,
+ * which may.
+ */
 function isReady(step: Step, name: ExtensionName): boolean {
   if (step.event.timer === 'batch' || step.extensions.isLoaded(name)) return true
   scheduleBatch(step)

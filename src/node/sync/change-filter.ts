@@ -1,6 +1,6 @@
 /**
- * Decides if a peer's changes are accepted. It checks initial content, `canApply`, changes discarded earlier, the application's rule,
- * memory and stamps, in that order.
+ * Decides if a peer's changes are accepted. It checks initial content, `canApply`, changes discarded earlier, the
+ * application's rule, memory and stamps, in that order.
  */
 
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -16,7 +16,10 @@ import type { Barred, Rejection, Span } from './rejection'
 import { note, refuse, send } from './step'
 import type { SyncSession } from './sync-message'
 
-/** Returns true if a valid delta may be joined. Otherwise it refuses the peer, sends it a rejection, or waits for its retry. */
+/**
+ * Returns true if a valid delta may be joined. Otherwise it refuses the peer, sends it a rejection, or waits for its
+ * retry.
+ */
 export function accepts(
   step: Step,
   peer: PeerDraft,
@@ -92,10 +95,12 @@ interface ClockCheck {
 }
 
 /**
- * Returns true if a change's stamps are too far ahead of this clock, and `unknown` if that depends on a recent clock jump.
+ * Returns true if a change's stamps are too far ahead of this clock, and `unknown` if that depends on a recent clock
+ * jump.
  *
- * A stamp may always be a second later than the stamps here, or writers who have seen those would be locked out. Between equal peers the
- * limit is at least a year, since either clock may be wrong. An empty replica accepts any of their stamps that leaves room for later ones.
+ * A stamp may always be a second later than the stamps here, or writers who have seen those would be locked out.
+ * Between equal peers the limit is at least a year, since either clock may be wrong. An empty replica accepts any of
+ * their stamps that leaves room for later ones.
  */
 function isTooFarAhead<T extends AnyCrdt>(
   type: T,

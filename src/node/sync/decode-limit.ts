@@ -1,5 +1,6 @@
 /**
- * Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is allocated.
+ * Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is
+ * allocated.
  */
 
 import { DecodeError } from '../../codec/decode-error'

@@ -1,8 +1,8 @@
 /**
  * The optional code of a sync machine, and the step that carries it (see `step.ts`). This file has types only.
  *
- * A getter may throw while its module is not loaded. The caller then loads the module and repeats the step with the same state and event.
- * Only two kinds of step ask for a missing module: a timer, and a message that needs that module.
+ * A getter may throw while its module is not loaded. The caller then loads the module and repeats the step with the
+ * same state and event. Only two kinds of step ask for a missing module: a timer, and a message that needs that module.
  * Other steps check `isLoaded` and leave the sending to the `batch` timer.
  */
 
@@ -71,7 +71,9 @@ export interface SyncExtensions {
 /** The name of a getter whose code may send. */
 export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'receiving'>
 
-/** Keeps the outbox and the streams, and sends and resends data. The handlers of the machine call it at these points. */
+/**
+ * Keeps the outbox and the streams, and sends and resends data. The handlers of the machine call it at these points.
+ */
 export interface SendingExtension {
   /** Runs a step. `handle` is what the machine does without this extension. */
   run(step: Step, event: SyncEvent<AnyCrdt>, handle: (step: Step, event: SyncEvent<AnyCrdt>) => void): void

@@ -60,8 +60,8 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
 /**
  * Returns true if our `hello` crossed the peer's, so that no second one is needed.
  *
- * A new session is always answered: if it is a replay, the running one can then correct it. So is a known peer on a reliable connection:
- * it may have reconnected and forgotten our `hello`, which nothing would repeat.
+ * A new session is always answered: if it is a replay, the running one can then correct it. So is a known peer on a
+ * reliable connection: it may have reconnected and forgotten our `hello`, which nothing would repeat.
  */
 function isHandshakeInFlight(
   { options, nowMs }: Step,

@@ -39,7 +39,10 @@ function leafProblem(type: AnyCrdt, state: unknown, name: string, bytesMax: numb
   return undefined
 }
 
-/** The bytes of what travels in one piece: of a text or list the first part that is too large and cannot be smaller, if any. */
+/**
+ * The bytes of what travels in one piece: of a text or list the first part that is too large and cannot be smaller, if
+ * any.
+ */
 function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
   const cutting = type.cutting
   const whole = bytesOf(type, state)

@@ -22,8 +22,8 @@ export interface Place {
 }
 
 /**
- * Returns the declared places of a type in the order in which it writes them, and then those that any of `states` carries.
- * Only declared places are the same objects each time; compare others by {@link placeId}.
+ * Returns the declared places of a type in the order in which it writes them, and then those that any of `states`
+ * carries. Only declared places are the same objects each time; compare others by {@link placeId}.
  */
 export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly Place[] {
   const declared = declaredPlaces(type)
@@ -53,7 +53,9 @@ export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
   return fieldsAcross(record, state).flatMap(({ name, type, parts }) => (parts[0] === type.bottom ? [] : [name]))
 }
 
-/** Calls `visit` with each leaf field of a state, in the order of `placesOf`. Unlike that, it needs no code for paths. */
+/**
+ * Calls `visit` with each leaf field of a state, in the order of `placesOf`. Unlike that, it needs no code for paths.
+ */
 export function eachLeaf(
   type: AnyCrdt,
   state: unknown,

@@ -1,5 +1,6 @@
 /**
- * The most recent deltas made or joined here, numbered from 1 in each session. An interval of them is joined and encoded once for all peers.
+ * The most recent deltas made or joined here, numbered from 1 in each session. An interval of them is joined and
+ * encoded once for all peers.
  *
  * Position `n` means every delta before number `n`. The state at the start of the session counts as number 0.
  */
@@ -66,7 +67,10 @@ export interface Reader {
   readonly seen: CausalContext
 }
 
-/** How much memory the deltas take at most, but for the newest: a value that is replaced often would be there a thousand times. */
+/**
+ * How much memory the deltas take at most, but for the newest: a value that is replaced often would be there a thousand
+ * times.
+ */
 export const heldBytesMax = 32 * 1024 * 1024
 /** What a delta takes in memory that has fewer bytes, about. */
 const smallBytes = 1024
@@ -96,7 +100,10 @@ export function outboxEnd({ entries }: Outbox<AnyCrdt>): number {
   return entries.dropped + entries.length + 1
 }
 
-/** The outbox with one delta more, made or joined by who had seen `before`. When it is full, an eighth of it goes. O(delta) amortized. */
+/**
+ * The outbox with one delta more, made or joined by who had seen `before`. When it is full, an eighth of it goes.
+ * O(delta) amortized.
+ */
 export function outboxPush<T extends AnyCrdt>(
   type: T,
   outbox: Outbox<T>,
@@ -136,7 +143,10 @@ export function outboxPush<T extends AnyCrdt>(
   }
 }
 
-/** The memory that a delta takes, about. Small ones count alike: to look through their objects takes as long as to encode them. */
+/**
+ * The memory that a delta takes, about. Small ones count alike: to look through their objects takes as long as to
+ * encode them.
+ */
 export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
   // What came in many bytes, or from many writers, need not be measured, which would go through each letter of a text.
   const mayBeSmall = bytes === undefined ? countReplicas(seen) < fewWriters : bytes.length < smallBytes
@@ -155,10 +165,11 @@ export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: Caus
 }
 
 /**
- * The deltas from `first` on as one, less those that the reader has; undefined when it has them all. Of deltas that would have more
- * than `bytesMax` together the first, so that no message is larger than others take.
+ * The deltas from `first` on as one, less those that the reader has; undefined when it has them all. Of deltas that
+ * would have more than `bytesMax` together the first, so that no message is larger than others take.
  *
- * It has what came from it in this session, and of what others wrote what it said that it had seen. `isOfOne`: only what the same writers made.
+ * It has what came from it in this session, and of what others wrote what it said that it had seen. `isOfOne`: only
+ * what the same writers made.
  */
 export function outboxInterval<T extends AnyCrdt>(
   type: T,
@@ -220,8 +231,8 @@ const sizeIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 )
 
 /**
- * How many of the first parts fit, at least one: long texts and values are slow to encode, so no more of them are than are sent. Short parts
- * do not count: many may become shorter by their join.
+ * How many of the first parts fit, at least one: long texts and values are slow to encode, so no more of them are than
+ * are sent. Short parts do not count: many may become shorter by their join.
  */
 function countWithin(type: AnyCrdt, parts: readonly Part<AnyCrdt>[], bytesMax: number): number {
   if (parts.length === 1) return 1

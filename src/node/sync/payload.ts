@@ -22,8 +22,8 @@ export interface Payload {
 }
 
 /**
- * Returns true if each writer's changes go in separate messages. A server may reject one of them, and a peer that discards a change
- * discards its whole message.
+ * Returns true if each writer's changes go in separate messages. A server may reject one of them, and a peer that
+ * discards a change discards its whole message.
  */
 export function isByWriter({ options }: Step, { role }: Peer): boolean {
   return role === 'server' || (role === undefined && options.judge === undefined)

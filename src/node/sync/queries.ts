@@ -25,7 +25,9 @@ export function isReachable(view: SyncView<AnyCrdt>, name: string): boolean {
   return (view as SyncState<AnyCrdt>).peers.get(name)?.isLost === false
 }
 
-/** The changes of this session from a number on, and the number that comes next. `isWhole`: none of them was dropped. */
+/**
+ * The changes of this session from a number on, and the number that comes next. `isWhole`: none of them was dropped.
+ */
 export function changesFrom(
   view: SyncView<AnyCrdt>,
   first: number,

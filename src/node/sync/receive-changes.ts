@@ -1,5 +1,6 @@
 /**
- * Receives intervals of a peer's outbox. The next one in order is joined here, and `receive-early.ts` handles the others.
+ * Receives intervals of a peer's outbox. The next one in order is joined here, and `receive-early.ts` handles the
+ * others.
  */
 import type { AnyCrdt } from '../../types/contract'
 import { scheduleAck } from './acks'

@@ -9,7 +9,10 @@ import { advanced, heldBytes, hold } from './inbox'
 import { note } from './step'
 import type { MessageOf } from './sync-message'
 
-/** Joins the held intervals that are now in order. One without bytes was joined when it arrived. The peer resends one that fails. */
+/**
+ * Joins the held intervals that are now in order. One without bytes was joined when it arrived. The peer resends one
+ * that fails.
+ */
 export function releaseAll(step: Step, peer: Sender): void {
   for (;;) {
     const { life, position, early } = peer.inbox
@@ -22,8 +25,8 @@ export function releaseAll(step: Step, peer: Sender): void {
 }
 
 /**
- * Holds an early interval, or joins it without advancing the inbox. With a change filter it is always held, because rejecting an
- * earlier interval would leave a gap.
+ * Holds an early interval, or joins it without advancing the inbox. With a change filter it is always held, because
+ * rejecting an earlier interval would leave a gap.
  */
 export function receiveEarly(step: Step, peer: Sender, { from, upTo, bytes, session }: MessageOf<'changes'>): void {
   const { options, state } = step

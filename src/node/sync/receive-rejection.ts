@@ -51,13 +51,23 @@ export function receiveRejection(step: Step, name: string, message: MessageOf<'r
   else {
     // Several that were sent as one all the same, with what the peer lacked from before.
     const origin = isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
-    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: data.length > 0 ? data : fields, reason, word, wallMs, origin }) // biome-ignore format: one line
+    step.effects.push({
+      kind: 'rejected',
+      from: name,
+      dots: seen,
+      again,
+      data: data.length > 0 ? data : fields,
+      reason,
+      word,
+      wallMs,
+      origin,
+    })
   }
 }
 
 /**
- * Finds the outbox entries with the rejected changes. `isMade`: all were made here. `isServed`: all came from reachable servers.
- * `isMixed`: some changes are older than the entries.
+ * Finds the outbox entries with the rejected changes. `isMade`: all were made here. `isServed`: all came from reachable
+ * servers. `isMixed`: some changes are older than the entries.
  */
 function findRejected(
   type: AnyCrdt,
@@ -88,7 +98,8 @@ function findRejected(
       if (get(delta.state) !== of.bottom) fields.add(names[0] ?? '')
   }
   const isMixed = !contextLeq(seen, known)
-  // The copy of another server cannot be sent apart from what was made on top of it. To take one after the other would never end.
+  // The copy of another server cannot be sent apart from what was made on top of it. To take one after the other would
+  // never end.
   const isCopied = copied !== undefined && isServer(copied.from) && !contextsDisjoint(copied.seen, seen)
   return {
     count,

@@ -1,5 +1,6 @@
 /**
- * The code that checks changes, and handles rejections and intervals out of order. A client that receives only from its server needs none.
+ * The code that checks changes, and handles rejections and intervals out of order. A client that receives only from its
+ * server needs none.
  */
 
 import { accepts } from './change-filter'

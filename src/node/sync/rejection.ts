@@ -1,8 +1,8 @@
 /**
  * Types that describe rejected changes.
  *
- * A rejected change is never joined, so each replica's state remains a function of the changes it has seen. `change-filter.ts` rejects
- * changes, and the node decides which replica discards them.
+ * A rejected change is never joined, so each replica's state remains a function of the changes it has seen.
+ * `change-filter.ts` rejects changes, and the node decides which replica discards them.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 
@@ -37,7 +37,10 @@ export interface Rejected extends Rejection {
   readonly dots: CausalContext
   /** Changes that the peer discarded and has replayed itself. */
   readonly again: CausalContext
-  /** The source of the changes: `made` locally, `passed` on from another peer, or `mixed` in one delta that cannot be split. */
+  /**
+   * The source of the changes: `made` locally, `passed` on from another peer, or `mixed` in one delta that cannot be
+   * split.
+   */
   readonly origin: 'made' | 'passed' | 'mixed'
   /** The peer's time, if the change was rejected because its timestamp is too far in the future. */
   readonly wallMs: number | undefined

@@ -32,7 +32,9 @@ export function tick(step: Step): void {
   setTick(step)
 }
 
-/** Sets the timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires. */
+/**
+ * Sets the timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires.
+ */
 export function scheduleRetry(step: Step): void {
   const { options, state, effects } = step
   const dueMs = step.nowMs + Math.min(options.retryMs, options.heartbeatMs)

@@ -1,5 +1,6 @@
 /**
- * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is in flight.
+ * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is
+ * in flight.
  */
 
 import type { AnyCrdt } from '../../types/contract'
@@ -55,7 +56,10 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
   }
 }
 
-/** Returns true if a peer lacks something, and no backpressure applies. After a retry, a peer gets nothing more until it answers. */
+/**
+ * Returns true if a peer lacks something, and no backpressure applies. After a retry, a peer gets nothing more until it
+ * answers.
+ */
 function maySend(step: Step, name: string, isBatch: boolean): boolean {
   const { options, state } = step
   const peer = state.peers.get(name)
@@ -84,7 +88,14 @@ function sendNext(step: Step, peer: Receiver): void {
   else if (load.bytes !== undefined) {
     const { flight, bytes } = load
     // When nothing is in flight, the peer has said that it has all before.
-    const message = { kind: 'changes', session: state.session, to: life, from: last?.upTo ?? 0, upTo: flight.upTo, bytes } as const // biome-ignore format: one line
+    const message = {
+      kind: 'changes',
+      session: state.session,
+      to: life,
+      from: last?.upTo ?? 0,
+      upTo: flight.upTo,
+      bytes,
+    } as const
     // What is resent, or sent beside a long change, is sent whole: perhaps the peer could not read the short form.
     const brief = out.retries === 0 && peer.transfer === undefined ? load.brief : undefined
     send(step, name, options.isReliable ? { ...message, isPatient: true, brief } : message)

@@ -72,7 +72,10 @@ export const sending: SendingExtension = {
   sendTo,
 }
 
-/** Starts the outbox after the changes of a replica. Nothing was sent in this session yet, so peers catch up from their versions. */
+/**
+ * Starts the outbox after the changes of a replica. Nothing was sent in this session yet, so peers catch up from their
+ * versions.
+ */
 function open(step: Step, { replica, copied }: Pick<EventOf<'start'>, 'replica' | 'copied'>): void {
   const { options, state } = step
   state.isSending = true
@@ -131,8 +134,8 @@ function limitStrangers(step: Step, added: string): void {
 }
 
 /**
- * Returns true if a short delta must be forwarded whole. In a lattice two changes may add the same value, so a difference could omit
- * what a peer lacks after discarding the earlier change.
+ * Returns true if a short delta must be forwarded whole. In a lattice two changes may add the same value, so a
+ * difference could omit what a peer lacks after discarding the earlier change.
  */
 function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean {
   if (bytes === undefined || bytes.length > vagueBytesMax) return false

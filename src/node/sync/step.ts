@@ -1,8 +1,8 @@
 /**
  * A step of the sync machine in progress.
  *
- * The step has a copy of the state, and copies a peer when it first edits it. Handlers change those copies and add effects. So the
- * machine stays pure, and a step that throws has changed nothing.
+ * The step has a copy of the state, and copies a peer when it first edits it. Handlers change those copies and add
+ * effects. So the machine stays pure, and a step that throws has changed nothing.
  */
 import { matrixUpdate } from '../../clocks/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
@@ -17,22 +17,126 @@ import { type Peer, type SyncState, unknownPeer } from './sync-state'
 // The copies are written out, since a spread takes ten times as long and has a hidden class of its own.
 
 export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
-  const { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, snapshot } = state // biome-ignore format: one line
-  return { self, session, members, epoch, replica, peers, matrix, saved, isSending, loggedBytes, outbox, shared, barred, copied, begin, isBatching, pendingAcks, ackTimerMs, authors, authorsBefore, isWarming, tickMs, snapshot } // biome-ignore format: one line
+  const {
+    self,
+    session,
+    members,
+    epoch,
+    replica,
+    peers,
+    matrix,
+    saved,
+    isSending,
+    loggedBytes,
+    outbox,
+    shared,
+    barred,
+    copied,
+    begin,
+    isBatching,
+    pendingAcks,
+    ackTimerMs,
+    authors,
+    authorsBefore,
+    isWarming,
+    tickMs,
+    snapshot,
+  } = state
+  return {
+    self,
+    session,
+    members,
+    epoch,
+    replica,
+    peers,
+    matrix,
+    saved,
+    isSending,
+    loggedBytes,
+    outbox,
+    shared,
+    barred,
+    copied,
+    begin,
+    isBatching,
+    pendingAcks,
+    ackTimerMs,
+    authors,
+    authorsBefore,
+    isWarming,
+    tickMs,
+    snapshot,
+  }
 }
 
 function copyPeer(name: string, peer: Peer): PeerDraft {
-  const { seen, saved, heardMs, role, needsUpgrade, readsNames, isOnlySource, out, inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } = peer // biome-ignore format: one line
-  return { name, seen, saved, heardMs, role, needsUpgrade, readsNames, isOnlySource, out: out && copyStream(out.life, out), inbox, helloMs, unanswered, announcedSaved, transfer, lastTransfer, incoming, query, isLost, ackDueMs, ackLatestMs } // biome-ignore format: one line
+  const {
+    seen,
+    saved,
+    heardMs,
+    role,
+    needsUpgrade,
+    readsNames,
+    isOnlySource,
+    out,
+    inbox,
+    helloMs,
+    unanswered,
+    announcedSaved,
+    transfer,
+    lastTransfer,
+    incoming,
+    query,
+    isLost,
+    ackDueMs,
+    ackLatestMs,
+  } = peer
+  return {
+    name,
+    seen,
+    saved,
+    heardMs,
+    role,
+    needsUpgrade,
+    readsNames,
+    isOnlySource,
+    out: out && copyStream(out.life, out),
+    inbox,
+    helloMs,
+    unanswered,
+    announcedSaved,
+    transfer,
+    lastTransfer,
+    incoming,
+    query,
+    isLost,
+    ackDueMs,
+    ackLatestMs,
+  }
 }
 
 /** Returns the stream to a session. By default, nothing was sent to it yet. */
 export function copyStream(life: SyncSession, from: Partial<OutStream> = {}): Draft<OutStream> {
-  const { base = 0, next = 0, at = 0, isInStep = false, flights = [], retries = 0, sinceMs = 0, sentMs = Number.NEGATIVE_INFINITY, singlyUpTo = 0, isStopped = false, isSlow = false } = from // biome-ignore format: one line
+  const {
+    base = 0,
+    next = 0,
+    at = 0,
+    isInStep = false,
+    flights = [],
+    retries = 0,
+    sinceMs = 0,
+    sentMs = Number.NEGATIVE_INFINITY,
+    singlyUpTo = 0,
+    isStopped = false,
+    isSlow = false,
+  } = from
   return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
 }
 
-/** Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. `known` saves a lookup. */
+/**
+ * Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. `known`
+ * saves a lookup.
+ */
 export function editPeer(step: Step, name: string, builder?: object, known = step.state.peers.get(name)): PeerDraft {
   const { state, before } = step
   if (state.peers !== before.peers && known !== undefined && known !== before.peers.get(name)) return known
@@ -64,7 +168,10 @@ export function isMember({ state }: Step, name = state.self): boolean {
   return state.members.includes(name)
 }
 
-/** Records what a member has saved. Other peers and other epochs are ignored. After a restart, it may have less than before. */
+/**
+ * Records what a member has saved. Other peers and other epochs are ignored. After a restart, it may have less than
+ * before.
+ */
 export function setRow(step: Step, name: string, epoch: number, row: VersionVector, isRestarted = false): void {
   const { state } = step
   const { matrix } = state
@@ -99,7 +206,10 @@ export function scheduleBatch(step: Step): void {
   setTimer(step, 'batch', Math.max(step.options.batchMs, spacingMs(step)))
 }
 
-/** Returns the least time between two messages to a peer. It grows with the number of peers, to leave time for other work. */
+/**
+ * Returns the least time between two messages to a peer. It grows with the number of peers, to leave time for other
+ * work.
+ */
 export function spacingMs({ options, state }: Step): number {
   return options.isReliable ? Math.min(100, Math.floor(state.peers.size / 20)) : 0
 }

@@ -1,7 +1,8 @@
 /**
  * Tracks what was sent to one session of a peer: the acknowledged position in the outbox, and the messages in flight.
  *
- * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on disk.
+ * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on
+ * disk.
  */
 import { type CausalContext, joinContexts } from '../../clocks/causal-context'
 import type { SyncSession } from './sync-message'
@@ -43,7 +44,9 @@ export interface OutStream {
   readonly next: number
   /** Where the last message to it ended; 0 before the first. */
   readonly at: number
-  /** True while the peer gets broadcasts. Then `next`, `at` and `flights` keep the values that they had when it joined. */
+  /**
+   * True while the peer gets broadcasts. Then `next`, `at` and `flights` keep the values that they had when it joined.
+   */
   readonly isInStep: boolean
   readonly flights: readonly Flight[]
   /** How often what is in flight was sent again without an acknowledgement of anything. */

@@ -1,7 +1,8 @@
 /**
  * The sync machine: its defaults, and one handler for each kind of event.
  *
- * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads `sending.ts`, which then runs each step.
+ * By itself it only receives. Once a peer needs more than acknowledgements, the `batch` timer loads `sending.ts`, which
+ * then runs each step.
  */
 
 import { contextLeq, emptyContext, versionOf } from '../../clocks/causal-context'
@@ -108,7 +109,10 @@ function unstarted({ type, outboxMax }: Settings): SyncState<AnyCrdt> {
   }
 }
 
-/** Returns true for an event after which a machine is likely to send: a change, or a connection of any but a plain client. */
+/**
+ * Returns true for an event after which a machine is likely to send: a change, or a connection of any but a plain
+ * client.
+ */
 function startsSending(event: SyncEvent<AnyCrdt>): boolean {
   return event.kind === 'connected' ? !event.isOnlySource : event.kind === 'made' && countReplicas(event.delta.seen) > 0
 }
@@ -208,8 +212,8 @@ function onMessage(step: Step, { from, message }: EventOf<'message'>): void {
 }
 
 /**
- * Returns true for the causal machine of a schema without causal fields, while it carries none. It answers handshakes but starts none. The eventual machine
- * always starts them, so that peers are known.
+ * Returns true for the causal machine of a schema without causal fields, while it carries none. It answers handshakes
+ * but starts none. The eventual machine always starts them, so that peers are known.
  */
 function isUnused({ type, delivery }: Settings, state: SyncState<AnyCrdt>): boolean {
   return (

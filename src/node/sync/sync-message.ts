@@ -3,8 +3,8 @@
  *
  * States and deltas travel as the canonical bytes of `encode`; the rest is plain data, which the node serializes.
  *
- * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last. So messages may be
- * lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
+ * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last.
+ * So messages may be lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 import type { VersionVector } from '../../clocks/version-vector'
@@ -15,7 +15,10 @@ export type SyncSession = number
 
 /** A message of the sync protocol. */
 export type SyncMessage =
-  /** The handshake, with the sender's session and version. It is repeated until answered, and then serves as a heartbeat. */
+  /**
+   * The handshake, with the sender's session and version. It is repeated until answered, and then serves as a
+   * heartbeat.
+   */
   | {
       readonly kind: 'hello'
       readonly session: SyncSession
@@ -27,8 +30,8 @@ export type SyncMessage =
       readonly epoch: number
     }
   /**
-   * The sender's outbox from `from` up to but excluding `upTo`, merged into one delta, without what the receiver is known to have.
-   * If `from` is 0, it holds everything before `upTo` that the receiver lacks.
+   * The sender's outbox from `from` up to but excluding `upTo`, merged into one delta, without what the receiver is
+   * known to have. If `from` is 0, it holds everything before `upTo` that the receiver lacks.
    */
   | {
       readonly kind: 'changes'
@@ -54,7 +57,9 @@ export type SyncMessage =
       readonly saved: VersionVector
       readonly epoch: number
     }
-  /** A fragment of the sender's snapshot, which replaces its outbox before `upTo`. The first fragment holds the header. */
+  /**
+   * A fragment of the sender's snapshot, which replaces its outbox before `upTo`. The first fragment holds the header.
+   */
   | {
       readonly kind: 'fragment'
       readonly session: SyncSession
@@ -115,8 +120,8 @@ export type SyncMessage =
       readonly wallMs: number | undefined
     }
   /**
-   * Requests the receiver's content in ranges whose fingerprints differ. `begun` is the start of the comparison, by the sender's
-   * clock.
+   * Requests the receiver's content in ranges whose fingerprints differ. `begun` is the start of the comparison, by the
+   * sender's clock.
    */
   | {
       readonly kind: 'ask'

@@ -52,7 +52,9 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   readonly epoch: number
   readonly peers: OrderedMap<Peer>
   readonly saved: VersionVector
-  /** False until the code that sends is loaded. Until then the outbox stays empty, and streams hold only their session. */
+  /**
+   * False until the code that sends is loaded. Until then the outbox stays empty, and streams hold only their session.
+   */
   readonly isSending: boolean
   /** Until then: the memory of the deltas since the replica's log was last dropped. */
   readonly loggedBytes: number
@@ -61,14 +63,20 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   /** Discarded changes, which are rejected if peers send them. */
   readonly barred: readonly Barred[]
   readonly copied: Copied | undefined
-  /** The state before the outbox, while the outbox has every later change. A node with a change filter keeps it only for a copy. */
+  /**
+   * The state before the outbox, while the outbox has every later change. A node with a change filter keeps it only for
+   * a copy.
+   */
   readonly begin: Delta<T> | undefined
   /** True while the `batch` timer runs. */
   readonly isBatching: boolean
   /** Peers with a pending acknowledgement, and the time at which the timer for them fires. */
   readonly pendingAcks: readonly string[]
   readonly ackTimerMs: number
-  /** Peers whose changes arrived since the last save was announced, and in the period before: a write may have started without them. */
+  /**
+   * Peers whose changes arrived since the last save was announced, and in the period before: a write may have started
+   * without them.
+   */
   readonly authors: readonly string[]
   readonly authorsBefore: readonly string[]
   /** Whether the timer for computing fingerprints runs. */

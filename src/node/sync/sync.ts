@@ -25,8 +25,8 @@ export interface SyncOptions<T extends AnyCrdt> {
   /** The order in which changes are merged: on `arrival`, or after the changes they depend on (`causal`). */
   readonly delivery: 'arrival' | 'causal'
   /**
-   * The time for which changes are batched while earlier ones are in flight, in milliseconds. A single change is sent immediately.
-   * Default: 5.
+   * The time for which changes are batched while earlier ones are in flight, in milliseconds. A single change is sent
+   * immediately. Default: 5.
    */
   readonly batchMs?: number
   /**
@@ -37,14 +37,20 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly isReliable?: boolean
   /** The interval between heartbeats, in milliseconds. Reliable connections have none. Default: 1,000. */
   readonly heartbeatMs?: number
-  /** The time before an unacknowledged message is resent, in milliseconds. Default: 500, or 5,000 on reliable connections. */
+  /**
+   * The time before an unacknowledged message is resent, in milliseconds. Default: 500, or 5,000 on reliable
+   * connections.
+   */
   readonly retryMs?: number
   /**
-   * The time a client may delay an acknowledgement on a reliable connection, in milliseconds. It waits at most 1,500 after the last change.
-   * With `isOnlySource` it takes four times as long. Default: 4,000, or less to stay below `retryMs`.
+   * The time a client may delay an acknowledgement on a reliable connection, in milliseconds. It waits at most 1,500
+   * after the last change. With `isOnlySource` it takes four times as long. Default: 4,000, or less to stay below
+   * `retryMs`.
    */
   readonly ackMs?: number
-  /** The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024. */
+  /**
+   * The number of deltas kept for lagging peers. A peer that lags further catches up from its version. Default: 1,024.
+   */
   readonly outboxMax?: number
   /** The maximum bytes in flight to one peer. Default: 1 MiB. */
   readonly windowBytes?: number
@@ -56,16 +62,19 @@ export interface SyncOptions<T extends AnyCrdt> {
   readonly largeEntries?: number
   /** The limits for decoding messages. */
   readonly limits?: Limits
-  /** Checks an incoming change before it is applied. Return `true` to allow it, or a reason to cause the effect `refused`. */
+  /**
+   * Checks an incoming change before it is applied. Return `true` to allow it, or a reason to cause the effect
+   * `refused`.
+   */
   readonly canApply?: (delta: Delta<T>, from: string, versions: Versions<T>) => boolean | string
   /**
-   * Checks an incoming change like `canApply`, but reports a rejection to the peer and keeps the connection. Return undefined to
-   * allow it.
+   * Checks an incoming change like `canApply`, but reports a rejection to the peer and keeps the connection. Return
+   * undefined to allow it.
    */
   readonly judge?: (from: string, versions: Versions<T>, delta: Delta<T>) => Rejection | undefined
   /**
-   * Returns the reason why a change exceeds the memory limits, or undefined. `elsewhere` is the memory of the node's other data, in
-   * bytes.
+   * Returns the reason why a change exceeds the memory limits, or undefined. `elsewhere` is the memory of the node's
+   * other data, in bytes.
    */
   readonly fits?: (delta: Delta<T>, versions: Versions<T>, elsewhere: number) => string | undefined
   /** The maximum time by which incoming timestamps may be in the future, in milliseconds. Default: no limit. */
@@ -98,10 +107,17 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly copied?: Copied | undefined
       }
     /**
-     * The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it. With `canWait`,
-     * it leaves with the next batch.
+     * The node changed the replica. `bytes` is the encoded delta, if available, and `from` is the peer that sent it.
+     * With `canWait`, it leaves with the next batch.
      */
-    | { readonly kind: 'made'; readonly replica: Replica<T>; readonly delta: Delta<T>; readonly bytes?: Uint8Array | undefined; readonly from?: string | undefined; readonly canWait?: boolean | undefined } // biome-ignore format: one line
+    | {
+        readonly kind: 'made'
+        readonly replica: Replica<T>
+        readonly delta: Delta<T>
+        readonly bytes?: Uint8Array | undefined
+        readonly from?: string | undefined
+        readonly canWait?: boolean | undefined
+      }
     /** Reports the changes that are now on disk. */
     | { readonly kind: 'saved'; readonly seen: CausalContext }
     /** Reports that a peer connected or disconnected. These events are optional. */
@@ -113,7 +129,9 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly isOnlySource?: boolean
       }
     | { readonly kind: 'disconnected'; readonly peer: string }
-    /** Reports backpressure. A slow peer receives nothing until its connection has drained, and then one merged delta. */
+    /**
+     * Reports backpressure. A slow peer receives nothing until its connection has drained, and then one merged delta.
+     */
     | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
     | {
         readonly kind: 'message'

@@ -38,8 +38,8 @@ export type Transfer =
   | { readonly kind: 'found'; readonly life: SyncSession; readonly theirs: Delta<AnyCrdt> }
 
 /**
- * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted transfer must
- * send this version again.
+ * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted
+ * transfer must send this version again.
  */
 export interface LastTransfer {
   readonly life: SyncSession

@@ -10,7 +10,8 @@ import type { SyncView } from './sync'
 import type { SyncState } from './sync-state'
 
 /**
- * Returns the state without its history, outbox, log and snapshot. Positions stay valid, and a peer that is behind catches up.
+ * Returns the state without its history, outbox, log and snapshot. Positions stay valid, and a peer that is behind
+ * catches up.
  *
  * The replica must have been without history when the outbox was last empty.
  */

@@ -1,14 +1,14 @@
 /**
  * Compresses messages on one ordered, lossless connection by omitting what both ends remember.
  *
- * Changes and acknowledgements name two sessions, a position and a writer, which are usually those of the previous message. So a
- * broadcast change has the same few bytes on all connections, and is encoded once. A compact change also omits the prefix that it
- * shares with the previous one: for typing, all but the character.
+ * Changes and acknowledgements name two sessions, a position and a writer, which are usually those of the previous
+ * message. So a broadcast change has the same few bytes on all connections, and is encoded once. A compact change also
+ * omits the prefix that it shares with the previous one: for typing, all but the character.
  *
  * A handshake and the snapshot after it share a table of writers (`writer-table.ts`).
  *
- * Format: the byte 0, which starts no other message, then flags, then the parts that they announce. `wire.ts` encodes all other
- * messages.
+ * Format: the byte 0, which starts no other message, then flags, then the parts that they announce. `wire.ts` encodes
+ * all other messages.
  */
 
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
@@ -64,8 +64,8 @@ const hasFrom = 16
 /** The position of their end follows; else it is the next one. */
 const hasEnd = 32
 /**
- * A single change, see `node/sync/brief.ts`; `hasWriter`: its writer is another one than before, and follows. With `isAck`, which means nothing
- * else then: how many bytes its state shares with that of the brief change before follows.
+ * A single change, see `node/sync/brief.ts`; `hasWriter`: its writer is another one than before, and follows. With
+ * `isAck`, which means nothing else then: how many bytes its state shares with that of the brief change before follows.
  */
 const isBrief = 64
 /** Longer brief changes are not remembered. */
@@ -73,7 +73,10 @@ const briefBytesMax = 256
 /** One byte says so many. */
 const sharedMax = 127
 const hasWriter = 128
-/** A message of `wire.ts` without the ids in the table. `hasTable`: a new table follows; `isKept`: later messages refer to it. */
+/**
+ * A message of `wire.ts` without the ids in the table. `hasTable`: a new table follows; `isKept`: later messages refer
+ * to it.
+ */
 const isCut = isAck | hasWriter
 const hasTable = 2
 const isKept = 8
@@ -98,12 +101,15 @@ const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, bri
 
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
-/** A message to one peer that is so long says everything: it may be held back after it was encoded, as `store/connections/outbound-queue.ts` does. */
+/**
+ * A message to one peer that is so long says everything: it may be held back after it was encoded, as
+ * `store/connections/outbound-queue.ts` does.
+ */
 const longBytes = 1024
 
 /**
- * How the other end treats tables of writers: it cannot read them, uses each `once`, or keeps it for the transfer. A server keeps none,
- * since that would cost O(writers) for each client.
+ * How the other end treats tables of writers: it cannot read them, uses each `once`, or keeps it for the transfer. A
+ * server keeps none, since that would cost O(writers) for each client.
  */
 export type Tables = 'once' | 'kept' | undefined
 

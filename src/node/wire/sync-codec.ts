@@ -106,7 +106,15 @@ type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
 /** Two flags in one number. */
 const flags = /* @__PURE__ */ oneOf([0, 1, 2, 3])
 const hadPart = /* @__PURE__ */ recordOf({ session: number, by: number, upTo: number, number, had: number })
-const part = /* @__PURE__ */ recordOf({ session: number, to: number, upTo: number, number, flags, from: number, size: number }) // biome-ignore format: one line
+const part = /* @__PURE__ */ recordOf({
+  session: number,
+  to: number,
+  upTo: number,
+  number,
+  flags,
+  from: number,
+  size: number,
+})
 
 /** Writes the class of data, which of the two messages it is, and the message. */
 export function writePart(to: BlobWriter, isCausal: boolean, message: PartMessage): void {

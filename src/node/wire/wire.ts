@@ -1,8 +1,8 @@
 /**
  * Messages of nodes as bytes: the protocol numbers, and the codec that each of them selects.
  *
- * A message starts with one byte of version and kind. Bytes that do not decode throw a `DecodeError`, within the limits.
- * Left out: frames, checksums and authorization (`store/`).
+ * A message starts with one byte of version and kind. Bytes that do not decode throw a `DecodeError`, within the
+ * limits. Left out: frames, checksums and authorization (`store/`).
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -26,7 +26,10 @@ const kindsMax = 32
 /** Numbers 0 to 6 for eventual data, and 7 to 13 for causal data. */
 const syncKinds = ['hello', 'changes', 'ack', 'fragment', 'had', 'ask', 'answer'] as const
 
-/** Numbers 14 to 30: a name, and the kind of message if the part has several numbers. Only 0ea9a66 sends `partial` and `retired`. */
+/**
+ * Numbers 14 to 30: a name, and the kind of message if the part has several numbers. Only 0ea9a66 sends `partial` and
+ * `retired`.
+ */
 const numbered: readonly (readonly [name: string, kind?: string])[] = [
   ['strong', 'ask'],
   ['strong', 'answer'],
@@ -49,7 +52,10 @@ const numbered: readonly (readonly [name: string, kind?: string])[] = [
 
 const numberedNames: readonly string[] = /* @__PURE__ */ numbered.map(known => known[0])
 
-/** The last number is followed by the name of a part, so a new part needs no number. Nodes that lack the part skip the message. */
+/**
+ * The last number is followed by the name of a part, so a new part needs no number. Nodes that lack the part skip the
+ * message.
+ */
 const byName = kindsMax - 1
 
 /** A message that every release skips. */
@@ -82,8 +88,8 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
 }
 
 /**
- * The same for a peer of an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas say by themselves that they need a newer
- * program (`types/struct.ts`).
+ * The same for a peer of an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas say by themselves that they need
+ * a newer program (`types/struct.ts`).
  */
 export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: boolean): Uint8Array {
   // They do not split fragments: the first piece stands for the whole.
@@ -123,7 +129,9 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
   })
 }
 
-/** Returns an empty name for anything but the name of a part without a number. Strong data has further messages by name. */
+/**
+ * Returns an empty name for anything but the name of a part without a number. Strong data has further messages by name.
+ */
 function readPartName(from: BlobReader): string {
   try {
     const name = readText(from)

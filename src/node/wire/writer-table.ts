@@ -1,11 +1,11 @@
 /**
  * Sends each writer's id once per transfer. A handshake carries the table of its ids, and later messages refer to it.
  *
- * This works on encoded messages, so it covers every type, and the receiver gets the original bytes back. An id is encoded as the
- * byte 0, its length and its text (`byte-writer.ts`). Such bytes are cut out wherever they occur.
+ * This works on encoded messages, so it covers every type, and the receiver gets the original bytes back. An id is
+ * encoded as the byte 0, its length and its text (`byte-writer.ts`). Such bytes are cut out wherever they occur.
  *
- * Format: the table if there is one, the list of cuts, and the remaining bytes. A cut is 4 × its gap (the bytes since the last cut), plus
- * the flags below.
+ * Format: the table if there is one, the list of cuts, and the remaining bytes. A cut is 4 × its gap (the bytes since
+ * the last cut), plus the flags below.
  */
 
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
@@ -17,7 +17,9 @@ export type WriterTable = readonly ReplicaId[]
 
 /** The index in the table follows. Otherwise it is the id after that of the previous cut. */
 const hasIndex = 1
-/** The gap starts with the same `repeatBytes` as the previous one, and omits them. Writers with equally many changes do. */
+/**
+ * The gap starts with the same `repeatBytes` as the previous one, and omits them. Writers with equally many changes do.
+ */
 const isRepeat = 2
 const repeatBytes = 3
 

@@ -6,12 +6,13 @@ import { checkThat } from '../systems/checks'
 import { foldRule } from '../systems/diagram'
 import type { Quorums } from '../systems/quorums'
 
-// Exact up to rounding, and the same on every engine. For counts it is the sum over i from `needed` to n of C(n, i) pⁱ (1 - p)ⁿ⁻ⁱ,
-// and takes O(n²) partial rules.
-// Source: Barbara, Garcia-Molina, "The Reliability of Voting Mechanisms" (IEEE Transactions on Computers, 1987). We differ in
-// expanding the rule member by member instead of a formula for each kind of system.
+// Exact up to rounding, and the same on every engine. For counts it is the sum over i from `needed` to n of C(n, i) pⁱ
+// (1 - p)ⁿ⁻ⁱ, and takes O(n²) partial rules. Source: Barbara, Garcia-Molina, "The Reliability of Voting Mechanisms"
+// (IEEE Transactions on Computers, 1987). We differ in expanding the rule member by member instead of a formula for
+// each kind of system.
 /**
- * Returns the probability that a quorum is up, if members fail independently. To model the loss of a zone, treat it as one member.
+ * Returns the probability that a quorum is up, if members fail independently. To model the loss of a zone, treat it as
+ * one member.
  *
  * @param up The probability that a member is up: one number for all, or a function of its name.
  * @throws InvariantError `argument` if a probability is not from 0 to 1.
@@ -58,7 +59,8 @@ export function failuresTolerated({ rule }: Quorums): number {
 /**
  * Returns the number of failures that always leaves no quorum.
  *
- * For counts it is `failuresTolerated` + 1, and for other systems it can be more. Use `isPossible` to check specific members.
+ * For counts it is `failuresTolerated` + 1, and for other systems it can be more. Use `isPossible` to check specific
+ * members.
  *
  * @example
  * ```ts

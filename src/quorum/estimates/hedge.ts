@@ -1,18 +1,22 @@
 /**
  * Hedged reads: when an answer is late, another replica is asked too, and the first answer counts.
  *
- * As a pure policy: it says whom to ask and when to look again; who sends is the read's affair. Three things keep it from making an
- * overload worse: a budget of extra asks, no hedging while everything is slow, and a limit for each read. Left out: cancelling
- * the slower ask, and writes; hedging a write is safe only under the same operation id.
+ * As a pure policy: it says whom to ask and when to look again; who sends is the read's affair. Three things keep it
+ * from making an overload worse: a budget of extra asks, no hedging while everything is slow, and a limit for each
+ * read. Left out: cancelling the slower ask, and writes; hedging a write is safe only under the same operation id.
  *
- * Source: Dean, Barroso, "The Tail at Scale" (CACM 2013), "hedged requests". We differ in the budget and in the rule for slow days.
+ * Source: Dean, Barroso, "The Tail at Scale" (CACM 2013), "hedged requests". We differ in the budget and in the rule
+ * for slow days.
  */
 import { checkNumber, checkWhole } from '../systems/checks'
 import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-window'
 
 /** The settings for hedged reads, as validated by {@link hedgePolicy}. */
 export interface HedgePolicy {
-  /** The latency quantile above which an answer is late, from 0.5 to 0.9999. Default: 0.97, which leaves budget for slow periods. */
+  /**
+   * The latency quantile above which an answer is late, from 0.5 to 0.9999. Default: 0.97, which leaves budget for slow
+   * periods.
+   */
   readonly quantile: number
   /** The budget of extra requests per thousand reads, from 0 to 1,000. Default: 50. */
   readonly extraPerThousand: number
@@ -107,7 +111,8 @@ export function countRead(policy: HedgePolicy, { latencies, budget }: Hedging): 
 /**
  * Records the latency of one answer. The last 2,000 to 4,000 define the usual latencies.
  *
- * Record late answers too, even after the read has finished. Otherwise the usual latencies shrink until every answer seems late.
+ * Record late answers too, even after the read has finished. Otherwise the usual latencies shrink until every answer
+ * seems late.
  *
  * @throws InvariantError `argument` if the latency is not a whole number of at least 0.
  *
@@ -122,10 +127,11 @@ export function countAnswer({ latencies, budget }: Hedging, latency: number): He
   return { latencies: noteLatency(latencies, latency), budget }
 }
 
-// One extra request goes out for each answer that is late and still needed. Answers count by replica, so hedging does not weaken a
-// read. O(buckets + requests).
+// One extra request goes out for each answer that is late and still needed. Answers count by replica, so hedging does
+// not weaken a read. O(buckets + requests).
 /**
- * Decides which extra replicas to query for a slow read. Call it after the first requests, after each answer, and at `wakeAt`.
+ * Decides which extra replicas to query for a slow read. Call it after the first requests, after each answer, and at
+ * `wakeAt`.
  *
  * @example
  * ```ts

@@ -1,6 +1,6 @@
 /**
- * How often which latencies came, as an immutable value of bounded size: buckets of equal width up to 64, and from then on 32 for
- * each doubling, so that a bucket is never wider than a 32nd of what is in it.
+ * How often which latencies came, as an immutable value of bounded size: buckets of equal width up to 64, and from then
+ * on 32 for each doubling, so that a bucket is never wider than a 32nd of what is in it.
  *
  * Left out: the unit. Microseconds or milliseconds, whole ones, and always the same.
  *

@@ -11,7 +11,10 @@ import {
   recordLatency,
 } from './latency-histogram'
 
-/** Histograms of the usual and the recent latencies. The usual ones include the recent ones, and older latencies weigh less. */
+/**
+ * Histograms of the usual and the recent latencies. The usual ones include the recent ones, and older latencies weigh
+ * less.
+ */
 export interface LatencyWindow {
   readonly usual: LatencyHistogram
   readonly recent: LatencyHistogram
@@ -33,7 +36,10 @@ export function noteLatency({ usual, recent }: LatencyWindow, latency: number): 
   return { usual: recordUpTo(usualMax, usual, latency), recent: recordUpTo(recentMax, recent, latency) }
 }
 
-/** Halving loses up to one latency of the tail. Of a hundred that shows, so what is usual is counted apart and halved rarely. */
+/**
+ * Halving loses up to one latency of the tail. Of a hundred that shows, so what is usual is counted apart and halved
+ * rarely.
+ */
 function recordUpTo(max: number, histogram: LatencyHistogram, latency: number): LatencyHistogram {
   const more = recordLatency(histogram, latency)
   return more.total < max ? more : halveHistogram(more)

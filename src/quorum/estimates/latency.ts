@@ -1,8 +1,9 @@
 /**
- * How long something takes, as a distribution that is a plain value: for models and simulations that repeat from a seed.
+ * How long something takes, as a distribution that is a plain value: for models and simulations that repeat from a
+ * seed.
  *
- * Left out: normal distributions and what is made of them. Latencies have a floor and a long tail; a mixture, or a sample of
- * measured ones, describes them better.
+ * Left out: normal distributions and what is made of them. Latencies have a floor and a long tail; a mixture, or a
+ * sample of measured ones, describes them better.
  */
 import { exp, ln } from '../../core/base/math'
 import { type Draw, type Random, randomFraction, randomInt } from '../../core/base/random'
@@ -12,7 +13,10 @@ import { checkNumber, checkThat } from '../systems/checks'
 export type Latency =
   | { readonly kind: 'exponential'; readonly meanMs: number }
   | { readonly kind: 'uniform'; readonly fromMs: number; readonly toMs: number }
-  /** A latency of at least `scaleMs`, which exceeds x with probability (scaleMs / x) ^ shape. A smaller shape has a longer tail. */
+  /**
+   * A latency of at least `scaleMs`, which exceeds x with probability (scaleMs / x) ^ shape. A smaller shape has a
+   * longer tail.
+   */
   | { readonly kind: 'pareto'; readonly scaleMs: number; readonly shape: number }
   /** Measured latencies, all equally likely. */
   | { readonly kind: 'samples'; readonly samplesMs: readonly number[] }
@@ -55,8 +59,8 @@ export function drawLatency(latency: Latency, random: Random): Draw<number> {
 /**
  * Validates a latency distribution and returns it.
  *
- * @throws InvariantError `argument` if a latency is not from 0 to 10^12, a shape is not from 0.01 to 1,000, or a weight is not above
- * 0.
+ * @throws InvariantError `argument` if a latency is not from 0 to 10^12, a shape is not from 0.01 to 1,000, or a weight
+ * is not above 0.
  * @throws InvariantError `argument` if there are no samples or parts, or the kind is unknown.
  *
  * @example

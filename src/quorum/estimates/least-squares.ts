@@ -1,12 +1,13 @@
 /**
- * Linear least squares for a few columns, by orthogonalization: more exact than the normal equations when columns are nearly parallel.
+ * Linear least squares for a few columns, by orthogonalization: more exact than the normal equations when columns are
+ * nearly parallel.
  *
  * Source: modified Gram-Schmidt, as in Björck, "Numerical Methods for Least Squares Problems" (1996), section 2.4.
  */
 
 /**
- * The factors with which the columns add up to the target as closely as can be. Each column must have a part that the ones before
- * it have not. O(rows × columns²).
+ * The factors with which the columns add up to the target as closely as can be. Each column must have a part that the
+ * ones before it have not. O(rows × columns²).
  */
 export function leastSquares(columns: readonly (readonly number[])[], target: readonly number[]): readonly number[] {
   const basis: number[][] = []

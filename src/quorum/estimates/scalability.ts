@@ -1,8 +1,10 @@
 /**
- * The universal scalability law: what throughput to expect of more replicas, fitted to measurements, and where it stops to grow.
+ * The universal scalability law: what throughput to expect of more replicas, fitted to measurements, and where it stops
+ * to grow.
  *
- * Two costs bend the line: contention (alpha), what only one can do at a time, and coherency (beta), what each pair has to agree on.
- * With the second, throughput has a peak and then falls. Left out: superlinear scaling; where it is measured, the fit says so.
+ * Two costs bend the line: contention (alpha), what only one can do at a time, and coherency (beta), what each pair has
+ * to agree on. With the second, throughput has a peak and then falls. Left out: superlinear scaling; where it is
+ * measured, the fit says so.
  */
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
 import { leastSquares } from './least-squares'
@@ -39,7 +41,8 @@ export interface ScalabilityFit {
 }
 
 /**
- * Returns a model's throughput for any N. Use {@link predictThroughput} to stay within the range that measurements support.
+ * Returns a model's throughput for any N. Use {@link predictThroughput} to stay within the range that measurements
+ * support.
  *
  * @example
  * ```ts
@@ -53,17 +56,17 @@ export function throughputOf({ gamma, alpha, beta }: ScalabilityModel, n: number
   return (gamma * n) / (1 + alpha * (n - 1) + beta * n * (n - 1))
 }
 
-// Source: Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. We differ in fitting gamma too, where the book divides all by
-// the one measurement of X(1) and so carries its error into everything; and in weights, which make each error count as a part of its
-// X.
+// Source: Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. We differ in fitting gamma too, where the book
+// divides all by the one measurement of X(1) and so carries its error into everything; and in weights, which make each
+// error count as a part of its X.
 /**
  * Fits the universal scalability law to throughput measurements, by least squares of the relative errors.
  *
- * An N may be repeated, and N = 1 is not required. With 2% noise, about ten measurements from 1 to beyond the peak locate it within
- * about 10%.
+ * An N may be repeated, and N = 1 is not required. With 2% noise, about ten measurements from 1 to beyond the peak
+ * locate it within about 10%.
  *
- * @throws InvariantError `argument` if an N is not a whole number from 1 to 1,000,000, a throughput is not from 10^-9 to 10^15, or
- * there are fewer than three different N.
+ * @throws InvariantError `argument` if an N is not a whole number from 1 to 1,000,000, a throughput is not from 10^-9
+ * to 10^15, or there are fewer than three different N.
  *
  * @example
  * ```ts
@@ -96,8 +99,8 @@ export function fitScalability(points: readonly ScalabilityPoint[]): Scalability
 /**
  * Returns the throughput that a fit predicts for N.
  *
- * @throws InvariantError `argument` if N is not from 1 to twice the largest measured N. Beyond that, `throughputOf(fit.model, n)`
- * returns a guess.
+ * @throws InvariantError `argument` if N is not from 1 to twice the largest measured N. Beyond that,
+ * `throughputOf(fit.model, n)` returns a guess.
  *
  * @example
  * ```ts
@@ -128,7 +131,10 @@ type Bend = 'alpha' | 'beta'
 
 const both: readonly Bend[] = ['alpha', 'beta']
 
-/** The closest model without a coefficient below 0. The least squares that allow it are those of some of them, with 0 for the others. */
+/**
+ * The closest model without a coefficient below 0. The least squares that allow it are those of some of them, with 0
+ * for the others.
+ */
 function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
   const models = [both, ['alpha'], ['beta'], []].map(free => fitted(points, free as readonly Bend[]))
   const allowed = models.filter(({ gamma, alpha, beta }) => gamma > 0 && alpha >= 0 && beta >= 0)
@@ -136,8 +142,8 @@ function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
 }
 
 /**
- * Fits those named, with 0 for the others. N / X(N) is a sum of 1 / gamma, and alpha and beta times that, each times something known;
- * every row is divided by the N / X that was measured, so that errors are relative.
+ * Fits those named, with 0 for the others. N / X(N) is a sum of 1 / gamma, and alpha and beta times that, each times
+ * something known; every row is divided by the N / X that was measured, so that errors are relative.
  */
 function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): ScalabilityModel {
   const columns = {

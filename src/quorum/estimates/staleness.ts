@@ -1,9 +1,9 @@
 /**
  * Probabilistically bounded staleness in closed form: how often a read of R of N replicas misses a write to W of them.
  *
- * It knows no time: the write is on exactly W replicas, and the read asks R at random. So it is the worst case, of a read that comes
- * right after the write; `wars.ts` has the case with latencies. Left out: repair and anti-entropy, which only make it better, and
- * replicas that are slow together or always, which make it worse.
+ * It knows no time: the write is on exactly W replicas, and the read asks R at random. So it is the worst case, of a
+ * read that comes right after the write; `wars.ts` has the case with latencies. Left out: repair and anti-entropy,
+ * which only make it better, and replicas that are slow together or always, which make it worse.
  */
 import { exp, ln } from '../../core/base/math'
 import { checkNumber, checkWhole } from '../systems/checks'
@@ -18,8 +18,9 @@ export interface ReplicaCounts {
   readonly w: number
 }
 
-// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.1 and 3.2. The
-// power takes the sets of different writes to be independent; where one replica is always late, reads are far staler than it says.
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.1
+// and 3.2. The power takes the sets of different writes to be independent; where one replica is always late, reads are
+// far staler than it says.
 /**
  * Returns the probability that a read misses all of the last `versions` writes: (C(N - W, R) / C(N, R)) ^ versions.
  *
@@ -48,7 +49,8 @@ export function staleReadProbability(counts: ReplicaCounts & { readonly versions
 
 // Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), section 3.3.
 /**
- * Returns the probability that a client's read is older than its previous read: `staleReadProbability` ^ (1 + writesPerRead).
+ * Returns the probability that a client's read is older than its previous read: `staleReadProbability` ^ (1 +
+ * writesPerRead).
  *
  * @param counts.writesPerRead The number of writes to the key, by any client, per read of this client. At least 0.
  * @throws InvariantError `argument` if a number is out of its range.

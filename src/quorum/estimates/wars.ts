@@ -1,8 +1,10 @@
 /**
- * Probabilistically bounded staleness by Monte Carlo: from how long messages take, how soon after a write its readers see it.
+ * Probabilistically bounded staleness by Monte Carlo: from how long messages take, how soon after a write its readers
+ * see it.
  *
- * WARS are the four ways of a message: write, acknowledgement, request, response. One run answers for every t at once, since each
- * trial gives the time after which its read would have been fresh. Left out: failures, repair, anti-entropy, and two writes at once.
+ * WARS are the four ways of a message: write, acknowledgement, request, response. One run answers for every t at once,
+ * since each trial gives the time after which its read would have been fresh. Left out: failures, repair, anti-entropy,
+ * and two writes at once.
  */
 import { type Random, randomFrom } from '../../core/base/random'
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
@@ -19,23 +21,28 @@ export interface WarsLatencies {
 
 /** The results of `staleness`. Each list is ascending and has one number per trial, 24 bytes per trial in total. */
 export interface StalenessEstimate {
-  /** The time in milliseconds from a write's commit until a read sees it. It is negative if the write was visible earlier. */
+  /**
+   * The time in milliseconds from a write's commit until a read sees it. It is negative if the write was visible
+   * earlier.
+   */
   readonly freshAfterMs: readonly number[]
   readonly readMs: readonly number[]
   readonly writeMs: readonly number[]
 }
 
-// The write commits after W acknowledgements. A read that starts t later uses the first R answers, and is stale if all of them left
-// before the write arrived. O(trials × (N log N + log trials)), about 1 µs per message.
-// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 4.1 and 5.1. We
-// differ in keeping the time of freshness of each trial, where the paper repeats the trials for each t.
+// The write commits after W acknowledgements. A read that starts t later uses the first R answers, and is stale if all
+// of them left before the write arrived. O(trials × (N log N + log trials)), about 1 µs per message. Source: Bailis et
+// al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 4.1 and 5.1. We differ
+// in keeping the time of freshness of each trial, where the paper repeats the trials for each t.
 /**
  * Estimates how stale quorum reads are, by simulating writes and reads with random latencies.
  *
  * @param options.latencies One set for all replicas, or a list with one per replica.
- * @param options.trials From 1 to 10,000,000. Default: 10,000, which keeps the standard error of a probability within 0.005.
+ * @param options.trials From 1 to 10,000,000. Default: 10,000, which keeps the standard error of a probability within
+ * 0.005.
  * @param options.seed The seed, as for `randomFrom`.
- * @throws InvariantError `argument` if a number or latency is out of its range, or the list of latencies does not have N entries.
+ * @throws InvariantError `argument` if a number or latency is out of its range, or the list of latencies does not have
+ * N entries.
  *
  * @example
  * ```ts
@@ -79,7 +86,8 @@ export function staleness(
   return { freshAfterMs: ascending(freshAfterMs), readMs: ascending(readMs), writeMs: ascending(writeMs) }
 }
 
-// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.4 and 3.5.
+// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.4
+// and 3.5.
 /**
  * Returns the probability that a read sees a write that committed `afterMs` earlier. It is exactly 1 if R + W > N.
  *
@@ -111,7 +119,8 @@ export function freshProbability(
 }
 
 /**
- * Returns a quantile of an ascending list. For example, `quantileOf(estimate.readMs, 0.999)` is the 99.9th percentile of reads.
+ * Returns a quantile of an ascending list. For example, `quantileOf(estimate.readMs, 0.999)` is the 99.9th percentile
+ * of reads.
  *
  * @throws InvariantError `argument` if the list is empty, or the fraction is not from 0 to 1.
  *

@@ -1,8 +1,8 @@
 /**
  * The two phases of a register operation: query a read quorum, then store the result on a write quorum.
  *
- * Replicas that already hold the result count for the second phase. If they form a write quorum, the phase is skipped, which is the
- * fast path of reads. A write has a new tag, so it never skips it.
+ * Replicas that already hold the result count for the second phase. If they form a write quorum, the phase is skipped,
+ * which is the fast path of reads. A write has a new tag, so it never skips it.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import type { Configuration } from '../systems/configuration'
@@ -130,7 +130,8 @@ function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>,
   if (resumed === undefined) {
     return storing(run, best, holders, system.writes.suffices(setOf(holders)) ? 'fast path taken' : 'written back')
   }
-  // A resumed write has no tag of its own to choose: it may be somewhere already, and a second tag would be a second write.
+  // A resumed write has no tag of its own to choose: it may be somewhere already, and a second tag would be a second
+  // write.
   if (state.isTraced) {
     return storing(run, best, holders, `resume found its ${best.version.writer === id ? 'own tag' : 'tag overwritten'}`)
   }

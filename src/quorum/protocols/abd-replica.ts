@@ -1,8 +1,8 @@
 /**
  * One replica of a multi-writer register. It reports its value, stores newer ones, and tracks its epoch.
  *
- * It also remembers the ids of some overwritten writes, which proves that an `unknown` write took effect. A missing id proves
- * nothing.
+ * It also remembers the ids of some overwritten writes, which proves that an `unknown` write took effect. A missing id
+ * proves nothing.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import type { ReplicaFunction } from './operation'
@@ -40,9 +40,9 @@ export interface AbdReplicaOptions {
   readonly pastMax?: number
 }
 
-// The tag and the epoch never decrease. A store that is not newer is still acknowledged, since the replica holds a larger tag.
-// Source: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995), section 3. We differ:
-// many writers, epochs, and the memory of overwritten writes.
+// The tag and the epoch never decrease. A store that is not newer is still acknowledged, since the replica holds a
+// larger tag. Source: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 42(1), 1995),
+// section 3. We differ: many writers, epochs, and the memory of overwritten writes.
 /**
  * Creates the replica function for `abdRead` and `abdWrite`. Requests may arrive twice and in any order.
  *

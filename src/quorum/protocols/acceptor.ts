@@ -27,13 +27,13 @@ export type AcceptorAnswer<Value> =
   /** The register was erased. Only `acceptors` sends this. */
   | { readonly kind: 'erased' }
 
-// `prepare` needs a ballot above every promised one, so no ballot is prepared twice, even if a proposer reuses one. `accept` needs
-// the promised ballot or a larger one. An answer is O(1).
-// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2. We differ: a promise stays when a value
-// is accepted, and a repeated `accept` is answered as the first was.
+// `prepare` needs a ballot above every promised one, so no ballot is prepared twice, even if a proposer reuses one.
+// `accept` needs the promised ballot or a larger one. An answer is O(1). Source: Rystsov, "CASPaxos: Replicated State
+// Machines without Logs" (2018), section 2.2. We differ: a promise stays when a value is accepted, and a repeated
+// `accept` is answered as the first was.
 /**
- * Creates the CASPaxos replica function for one register, for `casChange` and `casRead`. Persist its state before you send the
- * answer.
+ * Creates the CASPaxos replica function for one register, for `casChange` and `casRead`. Persist its state before you
+ * send the answer.
  *
  * @example
  * ```ts

@@ -1,9 +1,9 @@
 /**
  * The replica of many CASPaxos registers, by key. An erased register leaves a floor that all registers share.
  *
- * An erased register behaves like its tombstone: it rejects the same ballots, continues its version and position, and knows its
- * writers' last operations. The floor needs one ballot, three numbers and a bounded number of rows. `cas-removal.ts` decides when to
- * erase.
+ * An erased register behaves like its tombstone: it rejects the same ballots, continues its version and position, and
+ * knows its writers' last operations. The floor needs one ballot, three numbers and a bounded number of rows.
+ * `cas-removal.ts` decides when to erase.
  */
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from './acceptor'
@@ -50,15 +50,16 @@ export interface AcceptorsOptions {
   readonly erasedRowsMax?: number
 }
 
-// A missing register starts at the floor, so late messages are rejected and versions are never reused. That can cost a new key one
-// more round trip. An answer is O(log registers), plus O(erased rows) for a missing register.
-// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1, where proposers have ages and acceptors
-// keep the least age of each proposer. We differ: ages are ballots, so an acceptor keeps one for all, and needs to know nobody.
+// A missing register starts at the floor, so late messages are rejected and versions are never reused. That can cost a
+// new key one more round trip. An answer is O(log registers), plus O(erased rows) for a missing register. Source:
+// Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1, where proposers have ages and
+// acceptors keep the least age of each proposer. We differ: ages are ballots, so an acceptor keeps one for all, and
+// needs to know nobody.
 /**
  * Creates the CASPaxos replica function for many registers, by key. Unlike `acceptor`, it supports `casRemove`.
  *
- * Persist its state before you send the answer. If you use several records, write the floor first. After `erasedRowsMax` is
- * exceeded, a resumed operation on a missing key can be `unknown`; see `since` in `CasOptions`.
+ * Persist its state before you send the answer. If you use several records, write the floor first. After
+ * `erasedRowsMax` is exceeded, a resumed operation on a missing key can be `unknown`; see `since` in `CasOptions`.
  *
  * @example
  * ```ts
@@ -85,7 +86,8 @@ export function acceptors<Value>({
       const { floor, registers } = state
       const held = champGet(registers, key)
       if (ask.kind !== 'erase') {
-        // Who has erased nothing knows nothing of the key, and must not seem to: also when its floor was read from a disk.
+        // Who has erased nothing knows nothing of the key, and must not seem to: also when its floor was read from a
+        // disk.
         const from = held ?? (isSameBallot(floor.promised, noBallot) ? initial : begun<Value>(floor, key))
         const replied = answer(from, ask)
         if (replied.state === from) return { state, answer: replied.answer }

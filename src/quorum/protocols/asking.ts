@@ -42,8 +42,8 @@ export function openAt<V>(work: Work<V, unknown>, asking: Asking, moment: Moment
 }
 
 /**
- * Lets the next stand-in take the place of a member that cannot: under sloppy counting it is asked instead, under strict counting
- * it is given a hint that nobody counts.
+ * Lets the next stand-in take the place of a member that cannot: under sloppy counting it is asked instead, under
+ * strict counting it is given a hint that nobody counts.
  */
 export function standIn<V>(work: Work<V, unknown>, asking: Asking, moment: Moment, i: number): void {
   const [at, ...spare] = work.spare
@@ -62,8 +62,8 @@ export function standIn<V>(work: Work<V, unknown>, asking: Asking, moment: Momen
 }
 
 /**
- * One more member or, when there is none left, those that are silent once more, each under its number, and those that were said to
- * be down: whoever said so may be wrong.
+ * One more member or, when there is none left, those that are silent once more, each under its number, and those that
+ * were said to be down: whoever said so may be wrong.
  */
 export function askAgain<V>(work: Work<V, unknown>, asking: Asking, moment: Moment): void {
   const { plan } = asking

@@ -1,4 +1,7 @@
-/** Ballots order all proposals, and the larger one wins. A ballot identifies one value only because proposer names are unique. */
+/**
+ * Ballots order all proposals, and the larger one wins. A ballot identifies one value only because proposer names are
+ * unique.
+ */
 
 /** A proposal number of CASPaxos, ordered by counter and then by proposer in UTF-16 code units. */
 export interface Ballot {

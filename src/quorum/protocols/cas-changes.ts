@@ -18,7 +18,8 @@ export function casPut<Value>(value: Value): CasChange<Value, null> {
 /**
  * Returns a change that sets the value only if the register has the expected version. Its result is true if it did.
  *
- * A new register has version 0, or a higher one if `acceptors` has erased other keys, so read it first. Versions are never reused.
+ * A new register has version 0, or a higher one if `acceptors` has erased other keys, so read it first. Versions are
+ * never reused.
  *
  * @example
  * ```ts
@@ -47,10 +48,11 @@ export function casInit<Value>(first: Value): CasChange<Value, boolean> {
   return value => (value === undefined ? { value: first, result: true } : { value, result: false })
 }
 
-// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. The removal of the tombstone is an
-// operation of its own, `casRemove`.
+// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. The removal of the tombstone
+// is an operation of its own, `casRemove`.
 /**
- * Returns a change that deletes the value. Its result is true if there was one. A tombstone remains until `casRemove` erases it.
+ * Returns a change that deletes the value. Its result is true if there was one. A tombstone remains until `casRemove`
+ * erases it.
  *
  * @example
  * ```ts

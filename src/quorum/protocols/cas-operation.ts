@@ -12,7 +12,10 @@ import type { Round } from './round'
 export interface CasHint<Value> {
   /** The largest ballot counter seen. */
   readonly counter: number
-  /** The ballot that a quorum has promised, and its state. Use it only once, or two operations can both succeed and one is lost. */
+  /**
+   * The ballot that a quorum has promised, and its state. Use it only once, or two operations can both succeed and one
+   * is lost.
+   */
   readonly promised?: { readonly ballot: Ballot; readonly state: CasState<Value> }
 }
 
@@ -21,7 +24,9 @@ export interface CasAnswer<Value, Result> {
   readonly result: Result
   /** The register's version after this operation. */
   readonly version: number
-  /** The number of operations that the register has recorded. Use it as `since` only for operations that start later. */
+  /**
+   * The number of operations that the register has recorded. Use it as `since` only for operations that start later.
+   */
   readonly place: number
   /** The `hint` for this proposer's next operation. */
   readonly hint: CasHint<Value>
@@ -33,16 +38,21 @@ export interface CasOptions<Value> {
   readonly system: QuorumSystem
   /** A name that is unique to this run, such as the node's name, its instance and a counter. */
   readonly proposer: string
-  /** The hint from the proposer's last operation. Drop it after any outcome other than `ok`, and when `system` changes. */
+  /**
+   * The hint from the proposer's last operation. Drop it after any outcome other than `ok`, and when `system` changes.
+   */
   readonly hint?: CasHint<Value> | undefined
   /**
    * For a resumed operation, a `place` that the register had reached before the first attempt. Default: 0.
    *
-   * It lets the operation proceed although older rows were dropped. Never pass a `place` that you read after the first attempt, or
-   * the change can be applied twice.
+   * It lets the operation proceed although older rows were dropped. Never pass a `place` that you read after the first
+   * attempt, or the change can be applied twice.
    */
   readonly since?: number
-  /** Set to `true` if the operation may have been attempted before, on any node. It is then never `failed`. Default: `false`. */
+  /**
+   * Set to `true` if the operation may have been attempted before, on any node. It is then never `failed`. Default:
+   * `false`.
+   */
   readonly isResumed?: boolean
   /** The number of writers whose last operation the register remembers. Default: 128. */
   readonly rowsMax?: number
@@ -84,8 +94,25 @@ export function casStateWith<Value>(
   state: CasOperationState<Value>,
   parts: Partial<CasOperationState<Value>>,
 ): CasOperationState<Value> {
-  const { phase, round, ballot, counter, attempts, conflicts, accepted, value, isSent, since, isHinted, result, version } = state // biome-ignore format: one line
-  return Object.assign({ phase, round, ballot, counter, attempts, conflicts, accepted, value, isSent, since, isHinted, result, version }, parts) // biome-ignore format: one line
+  const {
+    phase,
+    round,
+    ballot,
+    counter,
+    attempts,
+    conflicts,
+    accepted,
+    value,
+    isSent,
+    since,
+    isHinted,
+    result,
+    version,
+  } = state
+  return Object.assign(
+    { phase, round, ballot, counter, attempts, conflicts, accepted, value, isSent, since, isHinted, result, version },
+    parts,
+  )
 }
 
 /** An operation that `casChange` or `casRead` creates. */

@@ -1,8 +1,9 @@
 /**
  * CASPaxos: a linearizable register without a log, which any pure function can change.
  *
- * Each operation is a proposer. It prepares a ballot, changes the newest value that it finds, and has the result accepted.
- * Concurrent operations make each other retry. Routing a key to one proposer avoids most conflicts, and is left to the caller.
+ * Each operation is a proposer. It prepares a ballot, changes the newest value that it finds, and has the result
+ * accepted. Concurrent operations make each other retry. Routing a key to one proposer avoids most conflicts, and is
+ * left to the caller.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { noBallot } from './ballot'
@@ -12,18 +13,20 @@ import type { CasChange, CasState } from './cas-state'
 import { roundOf } from './round'
 import { roundStep } from './rounds'
 
-// Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is `failed` until
-// an accept was sent, and `unknown` afterwards, since another operation may complete it.
-// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman, "Flexible
-// Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once across all retries; and a
-// promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two meets it in phase 1.
+// Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is
+// `failed` until an accept was sent, and `unknown` afterwards, since another operation may complete it. Source:
+// Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 2.2; Howard, Malkhi and Spiegelman,
+// "Flexible Paxos" (2016). We differ: the register knows each writer's last operation, so that f is applied once across
+// all retries; and a promise given with acceptance is one of a phase-2 quorum, which suffices: a ballot between the two
+// meets it in phase 1.
 /**
  * Creates an operation that changes a register with a pure function, linearizably and at most once.
  *
  * The register keeps one row per writer, with that writer's last operation and its result.
  *
- * Resume an `unknown` operation with the same id and `isResumed`. End the first run before that, or the change can be applied twice
- * once its row is dropped. After `rowsMax` other writers it stays `unknown`, unless `since` shows that it was not applied.
+ * Resume an `unknown` operation with the same id and `isResumed`. End the first run before that, or the change can be
+ * applied twice once its row is dropped. After `rowsMax` other writers it stays `unknown`, unless `since` shows that it
+ * was not applied.
  *
  * If the function throws, the outcome is `failed`, or `unknown` if an earlier attempt may still be accepted.
  *
@@ -51,8 +54,8 @@ export function casChange<Value, Result>(
   return operationOf(id, change, options)
 }
 
-// It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is returned.
-// Source: Rystsov (2018), section 2.2: a read is the identity function.
+// It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is
+// returned. Source: Rystsov (2018), section 2.2: a read is the identity function.
 /**
  * Creates a linearizable read of a CASPaxos register. It is not recorded in the register, and is never `unknown`.
  *
@@ -69,8 +72,9 @@ export function casRead<Value>(id: OperationId, options: CasOptions<Value>): Cas
 }
 
 /**
- * Has the state accepted that `prepared` makes of what is agreed on: several operations in one round, each with its row. Called for every
- * attempt; it gives back what it finds if that is not what the operations were made of. Only `ok` tells which of them are done.
+ * Has the state accepted that `prepared` makes of what is agreed on: several operations in one round, each with its
+ * row. Called for every attempt; it gives back what it finds if that is not what the operations were made of. Only `ok`
+ * tells which of them are done.
  */
 export function casPrepared<Value>(
   id: OperationId,

@@ -92,7 +92,8 @@ function accept<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
     return proposing(state, next, next.value, next.version)
   }
   try {
-    // What was never tried before can only have been done after what its first attempt found, on whichever branch that was.
+    // What was never tried before can only have been done after what its first attempt found, on whichever branch that
+    // was.
     const since = run.isResumed ? run.since : Math.min(state.since, found.places)
     const applied = applyOnce(found, change, { id: run.id, since, rowsMax: run.rowsMax })
     if (applied.kind === 'done') {
@@ -129,14 +130,18 @@ function proposing<V, R>(
 function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const { ballot, counter, result, version, isHinted } = state
   const value = state.value as CasState<V>
-  // A ballot between the two would have to be promised by a read quorum, which meets those who promised `next` when they accepted.
+  // A ballot between the two would have to be promised by a read quorum, which meets those who promised `next` when
+  // they accepted.
   const promised = { ballot: nextOf(ballot), state: value }
   const hint = run.isPromising ? { counter, promised } : { counter }
   const answer = { result: result as R, version, place: value.places, hint }
   return { state, end: { value: answer }, note: isHinted ? 'one round trip' : undefined }
 }
 
-/** Others may still suffice, but they are not awaited for long: they have heard of the larger ballot too, or cannot be reached. */
+/**
+ * Others may still suffice, but they are not awaited for long: they have heard of the larger ballot too, or cannot be
+ * reached.
+ */
 function refused<V, R>(
   run: CasRun<V, R>,
   state: State<V>,

@@ -1,8 +1,8 @@
 /**
  * Removes the tombstones of deleted CASPaxos registers.
  *
- * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the register,
- * unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
+ * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the
+ * register, unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { pairOf, quorumsOf } from '../systems/quorums'
@@ -20,15 +20,16 @@ type State<Value> = CasOperationState<Value>
 export interface CasRemoval<Value>
   extends Operation<CasOperationState<Value>, RegisterAsk<Value>, RegisterAnswer<Value>, boolean> {}
 
-// Three round trips to all members. It is `failed` until all have accepted that there is no value, and `unknown` afterwards.
-// Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no proposer is asked to drop
-// what it has cached or to count on, as erased registers refuse whatever is not above the tombstone, and say what is. So proposers
-// may come and go, and nobody needs to know them.
+// Three round trips to all members. It is `failed` until all have accepted that there is no value, and `unknown`
+// afterwards. Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no
+// proposer is asked to drop what it has cached or to count on, as erased registers refuse whatever is not above the
+// tombstone, and say what is. So proposers may come and go, and nobody needs to know them.
 /**
- * Creates an operation that erases a deleted register from all members. Its value is false, and nothing is lost, if the register has
- * a value.
+ * Creates an operation that erases a deleted register from all members. Its value is false, and nothing is lost, if the
+ * register has a value.
  *
- * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after `unknown`.
+ * It needs `acceptors` as the replica, and every member must answer. It is safe to run at any time. Repeat it after
+ * `unknown`.
  *
  * @example
  * ```ts
@@ -44,7 +45,8 @@ export interface CasRemoval<Value>
 export function casRemove<Value>(id: OperationId, options: CasOptions<Value>): CasRemoval<Value> {
   const { members, reads } = options.system
   const system = pairOf(reads, quorumsOf({ needed: members.length, of: members }))
-  // With the promise of the next ballot, which nobody uses, a late copy of what was accepted does not bring the tombstone back.
+  // With the promise of the next ballot, which nobody uses, a late copy of what was accepted does not bring the
+  // tombstone back.
   const run = casRunOf<Value, never>(id, undefined, { ...options, system, isPromising: true })
   const rounds = remover<Value>()
   return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }

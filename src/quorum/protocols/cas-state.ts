@@ -1,8 +1,8 @@
 /**
  * The record of applied operations that a CASPaxos register keeps, so that none is applied twice.
  *
- * A proposer or client that retries may find its own change in the register. So the register stores each writer's last operation and
- * its result beside the value. Reads are not recorded.
+ * A proposer or client that retries may find its own change in the register. So the register stores each writer's last
+ * operation and its result beside the value. Reads are not recorded.
  */
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
 
@@ -91,8 +91,8 @@ export function applyOnce<Value, Result>(
       reason: `This operation may have been applied, but ${writer} has made a later one since. Read the value to find out.`,
     }
   }
-  // The operation may be among the dropped rows. Stores report this reason too, so it names no option. A later `since` is no
-  // remedy either: it could apply the operation twice.
+  // The operation may be among the dropped rows. Stores report this reason too, so it names no option. A later `since`
+  // is no remedy either: it could apply the operation twice.
   if (known === undefined && state.dropped > since) {
     return {
       kind: 'lost',

@@ -1,8 +1,9 @@
 /**
- * Epochs around any replica and any operation: who has gone on to a later configuration does not count for an earlier one.
+ * Epochs around any replica and any operation: who has gone on to a later configuration does not count for an earlier
+ * one.
  *
- * So answers of different epochs never add up, whatever the protocol. Left out: which configurations there are, and how they
- * follow each other (`configuration.ts`).
+ * So answers of different epochs never add up, whatever the protocol. Left out: which configurations there are, and how
+ * they follow each other (`configuration.ts`).
  */
 import type { Step } from '../../core/base/machine'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
@@ -19,7 +20,10 @@ export interface FencedAsk<Ask> {
   readonly ask: Ask
 }
 
-/** The response of a `fencedReplica`: the inner answer, or a notice that the request's epoch is outdated and it had no effect. */
+/**
+ * The response of a `fencedReplica`: the inner answer, or a notice that the request's epoch is outdated and it had no
+ * effect.
+ */
 export type FencedAnswer<Answer> =
   | { readonly kind: 'answer'; readonly answer: Answer }
   | { readonly kind: 'later epoch'; readonly epoch: number }

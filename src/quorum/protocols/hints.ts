@@ -1,8 +1,8 @@
 /**
  * Hinted handoff: the writes that a stand-in keeps for unreachable members, until they are delivered or expire.
  *
- * A hint belongs to a member's id, not its address. Hints are lost with their stand-in, and never count for a strict quorum. The
- * caller decides when to replay them.
+ * A hint belongs to a member's id, not its address. Hints are lost with their stand-in, and never count for a strict
+ * quorum. The caller decides when to replay them.
  */
 import { type Champ, champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import type { QuorumAsk } from './quorum-ask'
@@ -50,11 +50,11 @@ export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V>
   return ofTarget === undefined ? undefined : champGet(ofTarget, key)
 }
 
-// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ: one hint a
-// member and key, joined, so that the order of replay is of no matter.
+// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ:
+// one hint a member and key, joined, so that the order of replay is of no matter.
 /**
- * Adds a hint, or merges it with the one for the same member and key. The later expiry wins. Returns `hints` itself if nothing
- * changes.
+ * Adds a hint, or merges it with the one for the same member and key. The later expiry wins. Returns `hints` itself if
+ * nothing changes.
  *
  * @example
  * ```ts
@@ -134,8 +134,8 @@ export function forgetTarget<V>(hints: Hints<V>, target: string): Hints<V> {
 }
 
 /**
- * Returns up to `max` unexpired hints for a member. Send each with {@link replayOf}, and call {@link dropHint} after a durable
- * acknowledgement.
+ * Returns up to `max` unexpired hints for a member. Send each with {@link replayOf}, and call {@link dropHint} after a
+ * durable acknowledgement.
  *
  * @example
  * ```ts

@@ -43,7 +43,8 @@ export function keyedReplica<State, Ask, Answer>(
 }
 
 /**
- * Wraps an operation so that it addresses one key of a `keyedReplica` or of `acceptors`. Keep operation ids unique across all keys.
+ * Wraps an operation so that it addresses one key of a `keyedReplica` or of `acceptors`. Keep operation ids unique
+ * across all keys.
  *
  * @example
  * ```ts

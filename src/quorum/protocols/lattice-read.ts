@@ -1,8 +1,9 @@
 /**
  * Linearizable reads of a value that only grows, on quorums and without consensus.
  *
- * An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state. Any two reads
- * then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds are bounded.
+ * An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state.
+ * Any two reads then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds
+ * are bounded.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type LatticeOperation, type LatticeOptions, latticeOperation } from './lattice-rounds'
@@ -30,13 +31,13 @@ export function latticeUpdate<Value>(
   return operationOf(id, value, options)
 }
 
-// Source: Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those that agree must
-// be a read quorum and a write quorum at once; and rounds are bounded.
+// Source: Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those
+// that agree must be a read quorum and a write quorum at once; and rounds are bounded.
 /**
  * Creates a linearizable read of a lattice value. The result contains all earlier reads and acknowledged updates.
  *
- * It takes one round trip if the first answers agree, and usually two otherwise. If updates interrupt `roundsMax` rounds, it is
- * `failed`.
+ * It takes one round trip if the first answers agree, and usually two otherwise. If updates interrupt `roundsMax`
+ * rounds, it is `failed`.
  *
  * @example
  * ```ts

@@ -15,13 +15,14 @@ export type LatticeAnswer<Value> =
 /** A join semilattice: the smallest value and a merge function. */
 export interface JoinOf<Value> {
   readonly bottom: Value
-  /** Merges two values. It must be associative, commutative and idempotent, and return `a` itself if `b` adds nothing. */
+  /**
+   * Merges two values. It must be associative, commutative and idempotent, and return `a` itself if `b` adds nothing.
+   */
   readonly join: (a: Value, b: Value) => Value
 }
 
-// An answer takes at most two joins.
-// Source: Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019).
-// We differ: an answer without value says that nothing else is held.
+// An answer takes at most two joins. Source: Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication
+// of State-Based CRDTs without Logs" (PODC 2019). We differ: an answer without value says that nothing else is held.
 /**
  * Creates the replica function for `latticeRead` and `latticeUpdate`. Persist its state before you send the answer.
  *

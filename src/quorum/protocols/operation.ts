@@ -1,8 +1,8 @@
 /**
  * The two parts of every protocol in this folder: an operation as a state machine, and a replica as a pure function.
  *
- * An operation receives answers and timers, sends requests, and ends with an outcome. It shares no state, so any number can run
- * concurrently, on a node or in a browser. Transport and storage are left to the caller.
+ * An operation receives answers and timers, sends requests, and ends with an outcome. It shares no state, so any number
+ * can run concurrently, on a node or in a browser. Transport and storage are left to the caller.
  */
 import type { Machine } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
@@ -13,16 +13,24 @@ import type { Moment } from '../../core/base/protocol'
 export type OperationEvent<Answer> = Moment &
   (
     | { readonly kind: 'begin' }
-    /** A replica's answer to the request numbered `call`. It may be duplicated, late, or from a replica that was not queried. */
+    /**
+     * A replica's answer to the request numbered `call`. It may be duplicated, late, or from a replica that was not
+     * queried.
+     */
     | { readonly kind: 'answer'; readonly from: string; readonly call: number; readonly answer: Answer }
-    /** A failed request. `isCertain` is true if it had no effect and never will, for example because it was never sent. */
+    /**
+     * A failed request. `isCertain` is true if it had no effect and never will, for example because it was never sent.
+     */
     | { readonly kind: 'failure'; readonly from: string; readonly call: number; readonly isCertain: boolean }
     | { readonly kind: 'timer'; readonly timer: string }
     /** The caller has cancelled the operation. Requests that were already sent can still take effect. */
     | { readonly kind: 'abort' }
   )
 
-/** The same event as a failure: for answers that refuse. Not certain, since another copy of the ask may have had an effect. */
+/**
+ * The same event as a failure: for answers that refuse. Not certain, since another copy of the ask may have had an
+ * effect.
+ */
 export function failureOf<Answer>(event: Extract<OperationEvent<Answer>, { kind: 'answer' }>): OperationEvent<never> {
   const { from, call, wallMs, monotonicMs, random } = event
   return { kind: 'failure', from, call, isCertain: false, wallMs, monotonicMs, random }

@@ -1,8 +1,8 @@
 /**
  * The requests and answers of plain quorum operations.
  *
- * Each request names its epoch and its target member. So a stand-in, a replica of another epoch or a successor at the same address
- * is never mistaken for that member.
+ * Each request names its epoch and its target member. So a stand-in, a replica of another epoch or a successor at the
+ * same address is never mistaken for that member.
  */
 
 /** A request of `quorumRead` or `quorumWrite`. It is safe to send twice. */
@@ -21,7 +21,10 @@ export type QuorumAsk<V> =
       readonly target: string
       /** The value to join with the stored one. Never overwrite the stored value with it. */
       readonly versioned: V
-      /** For a stand-in, the wall-clock time at which the hint expires. Without it, only the target may accept the write. */
+      /**
+       * For a stand-in, the wall-clock time at which the hint expires. Without it, only the target may accept the
+       * write.
+       */
       readonly expiresMs?: number
     }
 

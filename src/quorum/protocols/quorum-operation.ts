@@ -1,9 +1,9 @@
 /**
- * The machine behind plain quorum reads and writes: at most one round of reads and one of writes, each until a quorum has said yes
- * or cannot any more.
+ * The machine behind plain quorum reads and writes: at most one round of reads and one of writes, each until a quorum
+ * has said yes or cannot any more.
  *
- * What differs between reads and writes, and between kinds of repair, is in its parts. Left out: agreement. Two operations at a
- * time see each other or not; versions decide what remains.
+ * What differs between reads and writes, and between kinds of repair, is in its parts. Left out: agreement. Two
+ * operations at a time see each other or not; versions decide what remains.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Answers, failed, unknown } from '../../core/base/outcome'
@@ -30,7 +30,9 @@ interface QuorumParts<V, Value> extends Asking {
   readonly join: Versioning<V>
   /** Given at once: nothing is read before it is stored. */
   readonly given: V | undefined
-  /** `work.versioned` is what a quorum found. Whether that is all, or asks are under way to store what stands there now. */
+  /**
+   * `work.versioned` is what a quorum found. Whether that is all, or asks are under way to store what stands there now.
+   */
   readonly found: (work: Work<V, Value>, moment: Moment) => 'done' | 'store'
   /** The value of the outcome. */
   readonly value: (versioned: V | undefined) => Value
@@ -123,7 +125,9 @@ function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mo
   }
 }
 
-/** The slots whose yes counts: where not finding waits, only those that found something while another may answer still. */
+/**
+ * The slots whose yes counts: where not finding waits, only those that found something while another may answer still.
+ */
 function heardIn<V>({ phase, slots }: Work<V, unknown>, { plan }: Asking): readonly Slot<V>[] {
   const isWaiting =
     phase === 'query' && plan.notFound === 'waits' && slots.some(({ state }) => state === 'open' || state === 'idle')

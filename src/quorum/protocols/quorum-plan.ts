@@ -21,7 +21,9 @@ export interface QuorumPolicy {
   readonly configuration: Configuration
   /** The time limit of an operation, in milliseconds. */
   readonly deadlineMs: number
-  /** The members in order of preference, such as the result of `replicasOf`. Default: the order of the configuration. */
+  /**
+   * The members in order of preference, such as the result of `replicasOf`. Default: the order of the configuration.
+   */
   readonly order?: readonly string[]
   /**
    * The members that are believed to be down. They are queried only if the rest are silent.
@@ -32,15 +34,18 @@ export interface QuorumPolicy {
   /** The number of members that a read queries first, at least a quorum. Writes always go to all. Default: all. */
   readonly atOnce?: number
   /**
-   * The delay in milliseconds before one more member is queried, or silent ones are retried. For hedged reads, use a latency
-   * quantile.
+   * The delay in milliseconds before one more member is queried, or silent ones are retried. For hedged reads, use a
+   * latency quantile.
    *
    * Default: never, so a lost message delays the operation until its deadline.
    */
   readonly againMs?: number
   /** Non-members that keep hints for unavailable members, each for one member at a time. Default: none. */
   readonly standIns?: readonly string[]
-  /** With `sloppy`, a stand-in's answer counts for its member, so a read can miss an acknowledged write. Default: `strict`. */
+  /**
+   * With `sloppy`, a stand-in's answer counts for its member, so a read can miss an acknowledged write. Default:
+   * `strict`.
+   */
   readonly counting?: 'strict' | 'sloppy'
   /** The time for which a stand-in keeps a hint, in milliseconds. Default: three hours. */
   readonly windowMs?: number
@@ -63,13 +68,14 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
   readonly neededWrite: number
 }
 
-// O(n²), n = members and stand-ins.
-// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), sections 4.5 and 4.6. We differ:
-// strict unless told otherwise, and the members are a configuration, never the healthy ones.
+// O(n²), n = members and stand-ins. Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store"
+// (SOSP 2007), sections 4.5 and 4.6. We differ: strict unless told otherwise, and the members are a configuration,
+// never the healthy ones.
 /**
  * Validates a policy for `quorumRead` and `quorumWrite`, and fills in strict defaults. Create it once and reuse it.
  *
- * @throws InvariantError `argument` if `order` does not list each member once, or a stand-in is a member or a duplicate.
+ * @throws InvariantError `argument` if `order` does not list each member once, or a stand-in is a member or a
+ * duplicate.
  * @throws InvariantError `argument` if a duration or count is not a safe integer of at least 1.
  *
  * @example

@@ -15,15 +15,16 @@ export interface QuorumReadOptions<V> {
   readonly join: Versioning<V>
 }
 
-// One round trip, and a second for `awaited` repair if the answers differ. A step is O(members). A deletion is an ordinary version,
-// so a value stays deleted only while a replica holds the deletion.
-// Source: Attiya, Bar-Noy, Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995), whose second phase is what
-// `awaited` does. We differ: it is left out when those that hold the newest version are a write quorum already.
+// One round trip, and a second for `awaited` repair if the answers differ. A step is O(members). A deletion is an
+// ordinary version, so a value stays deleted only while a replica holds the deletion. Source: Attiya, Bar-Noy, Dolev,
+// "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995), whose second phase is what `awaited` does. We
+// differ: it is left out when those that hold the newest version are a write quorum already.
 /**
  * Creates a read that returns the join of a read quorum's values, or `undefined` if there are none.
  *
- * If quorums overlap, it sees every acknowledged write. Without `awaited` repair, a later read can return an older value. It is
- * never `unknown`: it is `failed` if it is aborted, or cannot reach a quorum or finish an awaited repair in time.
+ * If quorums overlap, it sees every acknowledged write. Without `awaited` repair, a later read can return an older
+ * value. It is never `unknown`: it is `failed` if it is aborted, or cannot reach a quorum or finish an awaited repair
+ * in time.
  *
  * @example
  * ```ts

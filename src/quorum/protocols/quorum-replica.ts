@@ -28,8 +28,8 @@ export interface QuorumReplicaOptions<V> {
 /**
  * Creates the replica function for `quorumRead` and `quorumWrite`. It joins each write with the stored value.
  *
- * It refuses requests from another epoch. It keeps a write for another member as a hint if the write has an expiry, and refuses it
- * otherwise.
+ * It refuses requests from another epoch. It keeps a write for another member as a hint if the write has an expiry, and
+ * refuses it otherwise.
  *
  * @example
  * ```ts

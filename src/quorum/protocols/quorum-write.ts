@@ -20,15 +20,16 @@ export interface QuorumWriteOptions<V> {
   readonly write: V | ((found: V | undefined) => V)
 }
 
-// One round trip, or two with a query phase. A step is O(members). If quorums overlap, a version from a query phase is newer than
-// every acknowledged write, regardless of clocks. The operation ends as soon as no quorum is possible.
-// Source: Lynch, Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS 1997), for the
-// query phase. We differ: any version that can be joined will do.
+// One round trip, or two with a query phase. A step is O(members). If quorums overlap, a version from a query phase is
+// newer than every acknowledged write, regardless of clocks. The operation ends as soon as no quorum is possible.
+// Source: Lynch, Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS
+// 1997), for the query phase. We differ: any version that can be joined will do.
 /**
  * Creates a write that sends a versioned value to all members and waits for a write quorum.
  *
- * Versions must be unique, so include the operation id. An outdated version is acknowledged but has no effect. The outcome is
- * `failed` only if no replica can have the write. After `unknown`, resume with the same id and the same version.
+ * Versions must be unique, so include the operation id. An outdated version is acknowledged but has no effect. The
+ * outcome is `failed` only if no replica can have the write. After `unknown`, resume with the same id and the same
+ * version.
  *
  * @example
  * ```ts

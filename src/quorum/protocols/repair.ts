@@ -1,8 +1,9 @@
 /**
  * Read repair: what a read that found replicas stale sends them, and what it waits for.
  *
- * What is sent is the join of all that was found, and replicas join it with what they hold, so that a repair never undoes what came
- * in the meantime. Left out: replicas that had not answered when the read had its quorum; anti-entropy reaches them.
+ * What is sent is the join of all that was found, and replicas join it with what they hold, so that a repair never
+ * undoes what came in the meantime. Left out: replicas that had not answered when the read had its quorum; anti-entropy
+ * reaches them.
  */
 import type { Moment } from '../../core/base/protocol'
 import { type Asking, openAt, openEnough, standIn } from './asking'
@@ -11,8 +12,8 @@ import { membersFrom, type Slot } from './slots'
 import type { Versioning } from './versioning'
 
 /**
- * Repairs as the plan says. `store` while the read must wait: `awaited`, and those that hold what was found are no write quorum
- * by themselves.
+ * Repairs as the plan says. `store` while the read must wait: `awaited`, and those that hold what was found are no
+ * write quorum by themselves.
  */
 export function repairStale<V>(
   work: Work<V, unknown>,
@@ -39,7 +40,8 @@ export function repairStale<V>(
     else if (slot.state === 'yes') work.slots[i] = slot
   })
   if (!isWaiting) return 'done'
-  // Those that were heard may be too few to write; then others are asked too, as many as it takes, and at last stand-ins.
+  // Those that were heard may be too few to write; then others are asked too, as many as it takes, and at last
+  // stand-ins.
   openEnough(work, asking, moment, 0)
   for (let i = 0; i < heard.length; i++) {
     if (writes.suffices(membersFrom(work.slots, 'open'))) break

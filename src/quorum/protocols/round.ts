@@ -34,8 +34,8 @@ export function setOf(ids: readonly string[]): MemberSet {
 }
 
 /**
- * How long to wait after a conflict: at most `baseMs`, doubled for each conflict up to 16 times, drawn from the event's random
- * number, so that those who met do not meet again.
+ * How long to wait after a conflict: at most `baseMs`, doubled for each conflict up to 16 times, drawn from the event's
+ * random number, so that those who met do not meet again.
  */
 export function backOffMs(baseMs: number, conflicts: number, random: number): number {
   const widthMs = baseMs << Math.min(conflicts - 1, 4)

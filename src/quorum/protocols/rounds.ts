@@ -1,9 +1,10 @@
 /**
- * The one machine behind registers, CASPaxos and lattice values: it asks all members, counts, and goes on when a quorum has said yes.
+ * The one machine behind registers, CASPaxos and lattice values: it asks all members, counts, and goes on when a quorum
+ * has said yes.
  *
- * A protocol is a table of pure functions from one of its states to the next (`Rounds`); asks, timers, doubled and late answers,
- * repeats, and the three ends of an operation are here. Left out: whom to leave out, and stand-ins; plain quorums
- * (`quorum-operation.ts`) ask some members at a time.
+ * A protocol is a table of pure functions from one of its states to the next (`Rounds`); asks, timers, doubled and late
+ * answers, repeats, and the three ends of an operation are here. Left out: whom to leave out, and stand-ins; plain
+ * quorums (`quorum-operation.ts`) ask some members at a time.
  */
 import type { Step } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
@@ -12,7 +13,10 @@ import type { QuorumSystem, Quorums } from '../systems/quorums'
 import type { OperationEffect, OperationEvent } from './operation'
 import { counted, type Round, setOf } from './round'
 
-/** What the machine must know of a protocol's state. The phase is `new` before the first round and `done` after the last. */
+/**
+ * What the machine must know of a protocol's state. The phase is `new` before the first round and `done` after the
+ * last.
+ */
 export interface RoundState {
   readonly phase: string
   readonly round: Round

@@ -17,8 +17,9 @@ export interface RunOptions<State, Ask, Answer> {
   /**
    * Sends a request to a replica and resolves to its answer.
    *
-   * If the request certainly had no effect, reject with an object that has `isCertain: true`. `over` settles when the answer is no
-   * longer needed. Do not cancel the request then, because writes and repairs should still reach all replicas.
+   * If the request certainly had no effect, reject with an object that has `isCertain: true`. `over` settles when the
+   * answer is no longer needed. Do not cancel the request then, because writes and repairs should still reach all
+   * replicas.
    */
   readonly ask: (to: string, ask: Ask, over: Promise<void>) => Promise<Answer>
   /** Returns the wall-clock time in milliseconds, like `Date.now`. */
@@ -45,8 +46,8 @@ export type RunOutcome<Value> = Outcome<Value> & {
 /**
  * Runs an operation and resolves to its outcome, with each replica's error in `errors`.
  *
- * It rejects only if `keep` does. Apart from `keep` and `ask`, the functions must not throw. If the operation has no deadline and
- * `ask` never settles, neither does the promise.
+ * It rejects only if `keep` does. Apart from `keep` and `ask`, the functions must not throw. If the operation has no
+ * deadline and `ask` never settles, neither does the promise.
  *
  * @example
  * ```ts
@@ -104,7 +105,9 @@ export async function runOperation<State, Ask, Answer, Value>(
 type Bare<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
 type Hear<Answer> = (event: Bare<OperationEvent<Answer>>) => void
 
-/** Turns asks and timers into promises, and their results into events. Of two timers under one name the later counts. */
+/**
+ * Turns asks and timers into promises, and their results into events. Of two timers under one name the later counts.
+ */
 function hostOf<State, Ask, Answer, Value>(
   hear: Hear<Answer>,
   { ask, sleep, note }: RunOptions<State, Ask, Answer>,

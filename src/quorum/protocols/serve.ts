@@ -1,14 +1,23 @@
 /**
  * A node as a `Protocol`: a replica that persists before it answers, and a coordinator that runs operations.
  *
- * It does no authorization and does not remember finished operations. A restart loses the running ones. The client resumes them by
- * id, at any node.
+ * It does no authorization and does not remember finished operations. A restart loses the running ones. The client
+ * resumes them by id, at any node.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { unknown } from '../../core/base/outcome'
 import type { Protocol } from '../../core/base/protocol'
 import type { ReplicaFunction } from './operation'
-import { type AnyOperation, answered, begun, type RunningOperation, type RunningStep, type ServeEffect, type ServeMessage, timedOut } from './serve-operations' // biome-ignore format: one line
+import {
+  type AnyOperation,
+  answered,
+  begun,
+  type RunningOperation,
+  type RunningStep,
+  type ServeEffect,
+  type ServeMessage,
+  timedOut,
+} from './serve-operations'
 import { asked, type HeldStep, released, type ServedReplica } from './serve-replica'
 
 /** The information that an operation gets about the node that runs it. */
@@ -47,13 +56,13 @@ export interface ServeState<Stored, Ask, Answer, Value> {
   readonly running: readonly RunningOperation<Ask, Answer, Value>[]
 }
 
-// An operation receives only the answers of its own attempt, so instances of a node are never confused. An event is O(running
-// operations), plus the steps of the replica or operation.
+// An operation receives only the answers of its own attempt, so instances of a node are never confused. An event is
+// O(running operations), plus the steps of the replica or operation.
 /**
  * Creates the `Protocol` of a node that is both a replica and a coordinator, for the simulator or production.
  *
- * The replica answers only after all earlier writes are on disk. A repeated request waits for the running operation, and is never
- * `failed` if it is marked as a retry.
+ * The replica answers only after all earlier writes are on disk. A repeated request waits for the running operation,
+ * and is never `failed` if it is marked as a retry.
  *
  * @example
  * ```ts

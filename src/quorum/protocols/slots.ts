@@ -8,7 +8,9 @@ export interface Slot<Found> {
   readonly at: string
   /** The number of the request, or 0 before the first. */
   readonly call: number
-  /** `no` means that the request certainly had no effect. `lost` means that it failed, but an answer may still arrive. */
+  /**
+   * `no` means that the request certainly had no effect. `lost` means that it failed, but an answer may still arrive.
+   */
   readonly state: 'idle' | 'open' | 'yes' | 'no' | 'lost'
   readonly found: Found | undefined
 }
@@ -34,7 +36,9 @@ function progress(state: Slot<unknown>['state']): number {
   return state === 'yes' ? 3 : state === 'open' ? 2 : state === 'idle' ? 1 : 0
 }
 
-/** The members that have come so far, as a set that is looked up in place: `yes`, `open` or yes, `idle` or one of these. */
+/**
+ * The members that have come so far, as a set that is looked up in place: `yes`, `open` or yes, `idle` or one of these.
+ */
 export function membersFrom(slots: readonly Slot<unknown>[], least: 'yes' | 'open' | 'idle'): MemberSet {
   const far = progress(least)
   return {

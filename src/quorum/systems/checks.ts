@@ -1,5 +1,6 @@
 /**
- * The checks of numbers that a caller gives, so that every message of this folder says the range, what came and what it is of.
+ * The checks of numbers that a caller gives, so that every message of this folder says the range, what came and what it
+ * is of.
  */
 import { invariant, show } from '../../core/base/error'
 

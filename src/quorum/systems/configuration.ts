@@ -6,8 +6,8 @@
  * decides on a configuration (one process, or a register that CASPaxos keeps), and how replicas hear of it.
  *
  * Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, and
- * Lynch, Shvartsman, "RAMBO: A Reconfigurable Atomic Memory Service for Dynamic Networks" (DISC 2002), for registers. We
- * differ: there is no log; what carries state over is a transfer, and a configuration is left only when the next one
+ * Lynch, Shvartsman, "RAMBO: A Reconfigurable Atomic Memory Service for Dynamic Networks" (DISC 2002), for registers.
+ * We differ: there is no log; what carries state over is a transfer, and a configuration is left only when the next one
  * holds everything.
  */
 import { invariant, show } from '../../core/base/error'
@@ -50,7 +50,8 @@ export function configuration(system: QuorumSystem, epoch = 1): Configuration {
   return { epoch: checkWhole('Configuration: the epoch', epoch, 1, Number.MAX_SAFE_INTEGER), system }
 }
 
-// The transfer must read in the joint epoch: a replica in it no longer acknowledges writes of the previous epoch, so none is missed.
+// The transfer must read in the joint epoch: a replica in it no longer acknowledges writes of the previous epoch, so
+// none is missed.
 /**
  * Starts a change of members, and returns the joint epoch in which operations need a quorum of both systems.
  *
@@ -119,8 +120,8 @@ export function settledConfiguration(current: Configuration, transferred: Member
 }
 
 /**
- * Returns the joint epoch in which a replica that lost its data rejoins under a new name. The old name is removed when the epoch
- * ends.
+ * Returns the joint epoch in which a replica that lost its data rejoins under a new name. The old name is removed when
+ * the epoch ends.
  *
  * @param fresh A name that no member has ever had.
  * @throws InvariantError `argument` if `lost` is not a member, `fresh` already is one, or the current epoch is joint.
@@ -165,8 +166,8 @@ export function standingOf({ epoch, system }: Configuration, from: string, their
 /**
  * Returns the configuration with the larger epoch, or `ours` if the epochs are equal.
  *
- * @throws InvariantError `argument` if they have the same epoch but differ. Two processes have then assigned that epoch, and neither
- * may continue.
+ * @throws InvariantError `argument` if they have the same epoch but differ. Two processes have then assigned that
+ * epoch, and neither may continue.
  *
  * @example
  * ```ts

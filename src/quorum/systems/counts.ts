@@ -14,7 +14,9 @@ export interface ReadWrite {
 
 /** Options for quorums larger than a majority. */
 export interface MajorityOptions {
-  /** The number of members to add to the majority. Without joint epochs, add one for each changed member. Default: 0. */
+  /**
+   * The number of members to add to the majority. Without joint epochs, add one for each changed member. Default: 0.
+   */
   readonly plus?: number
   /** The minimum size of a quorum. Default: 0. */
   readonly least?: number
@@ -43,13 +45,13 @@ export function majorityOf(count: number, options: MajorityOptions = {}): number
   return Math.min(count, Math.max(Math.floor(count / 2) + 1 + plus, least))
 }
 
-// Source: Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy Databases" (ACM TODS, 1979). `plus` and
-// `least` are Akka's `ReadMajorityPlus` and `minCap`; we differ in counting configured members only.
+// Source: Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy Databases" (ACM TODS, 1979).
+// `plus` and `least` are Akka's `ReadMajorityPlus` and `minCap`; we differ in counting configured members only.
 /**
  * Creates a quorum system in which reads and writes each need a majority.
  *
- * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if `plus` or `least` is not a whole
- * number.
+ * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if `plus` or `least` is not
+ * a whole number.
  *
  * @example
  * ```ts
@@ -69,11 +71,11 @@ export function majorities(members: readonly string[], options: MajorityOptions 
 /**
  * Creates a quorum system in which a read needs R members and a write needs W, as in Dynamo and Cassandra.
  *
- * Reads overlap writes only if R + W > N, which is not enforced. `levelOf` returns the resulting guarantee. Reads survive N - R
- * failures, and writes N - W.
+ * Reads overlap writes only if R + W > N, which is not enforced. `levelOf` returns the resulting guarantee. Reads
+ * survive N - R failures, and writes N - W.
  *
- * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if R or W is not a whole number from 1
- * to N.
+ * @throws InvariantError `argument` if there are no members, more than 64 or duplicates, or if R or W is not a whole
+ * number from 1 to N.
  *
  * @example
  * ```ts

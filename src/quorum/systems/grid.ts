@@ -4,15 +4,16 @@
 import { invariant, show } from '../../core/base/error'
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
-// Source: Cheung, Ammar, Ahamad, "The Grid Protocol: A High Performance Scheme for Maintaining Replicated Data" (ICDE 1990, extended
-// in IEEE TKDE, 1992). Their columns are our rows.
+// Source: Cheung, Ammar, Ahamad, "The Grid Protocol: A High Performance Scheme for Maintaining Replicated Data" (ICDE
+// 1990, extended in IEEE TKDE, 1992). Their columns are our rows.
 /**
  * Creates a quorum system of rows. A read needs one member of every row, and a write also needs one full row.
  *
- * With n² members, a read needs n and a write 2n - 1. Rows may differ in length. Spread each row across zones, so that reads survive
- * the loss of a zone. Writes fail once every row has lost a member.
+ * With n² members, a read needs n and a write 2n - 1. Rows may differ in length. Spread each row across zones, so that
+ * reads survive the loss of a zone. Writes fail once every row has lost a member.
  *
- * @throws InvariantError `argument` if there are no rows, a row is empty, or there are duplicates or more than 64 members.
+ * @throws InvariantError `argument` if there are no rows, a row is empty, or there are duplicates or more than 64
+ * members.
  *
  * @example
  * ```ts

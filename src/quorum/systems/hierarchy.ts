@@ -8,13 +8,13 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 /** A member's name, or a group of members and groups. */
 export type Hierarchy = string | readonly Hierarchy[]
 
-// Source: Kumar, "Hierarchical Quorum Consensus: A New Algorithm for Managing Replicated Data" (IEEE Transactions on Computers,
-// 1991). We differ in taking majorities on every layer; `quorumsOf` takes any other thresholds.
+// Source: Kumar, "Hierarchical Quorum Consensus: A New Algorithm for Managing Replicated Data" (IEEE Transactions on
+// Computers, 1991). We differ in taking majorities on every layer; `quorumsOf` takes any other thresholds.
 /**
  * Creates a quorum system that needs a majority of the groups, and a majority within each of them.
  *
- * With 3 groups of 3, a quorum has 4 members. With 27 members in three layers it has 8, instead of 14. A whole group can fail, but 4
- * badly placed failures out of 9 leave no quorum.
+ * With 3 groups of 3, a quorum has 4 members. With 27 members in three layers it has 8, instead of 14. A whole group
+ * can fail, but 4 badly placed failures out of 9 leave no quorum.
  *
  * @throws InvariantError `argument` if a group is empty, or there are duplicates or more than 64 members.
  *

@@ -6,7 +6,8 @@ import { decided, nextMember, type Rest, restKey } from './diagram'
 import { withoutSpare } from './minimal'
 import { pairOf, type QuorumSystem, type Quorums } from './quorums'
 
-// Decided by assigning each member to one quorum or the other: O(n²) partial rules for counts, exponential only for contrived rules.
+// Decided by assigning each member to one quorum or the other: O(n²) partial rules for counts, exponential only for
+// contrived rules.
 /**
  * Returns true if every read quorum overlaps every write quorum. For counts, that means R + W > N.
  *
@@ -45,7 +46,8 @@ export function disjointQuorums(
 /**
  * Creates a quorum system for Flexible Paxos, after checking that every read quorum overlaps every write quorum.
  *
- * CASPaxos and ABD need nothing more. For example, 10 members can use 9 for phase 1 (`reads`) and 2 for phase 2 (`writes`).
+ * CASPaxos and ABD need nothing more. For example, 10 members can use 9 for phase 1 (`reads`) and 2 for phase 2
+ * (`writes`).
  *
  * @throws InvariantError `argument` if two quorums do not overlap. The message names them.
  *

@@ -1,8 +1,8 @@
 /** The combination of two quorum systems, for a change of members. */
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
-// Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, for counts. Here
-// for any rules, since there is no log to carry the change.
+// Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, for
+// counts. Here for any rules, since there is no log to carry the change.
 /**
  * Creates a quorum system that requires a quorum of both systems. A member of both answers once and counts in each.
  *

@@ -1,10 +1,11 @@
 /**
- * Hashes of texts, and of pairs of them, by 32-bit integer arithmetic, so that every engine and every language finds the same.
+ * Hashes of texts, and of pairs of them, by 32-bit integer arithmetic, so that every engine and every language finds
+ * the same.
  *
  * Left out: secrets. Whoever chooses keys can choose them so that they fall on the same members.
  *
- * Source: MurmurHash3 (Austin Appleby, 2011, public domain), its mixing and its constants. We differ in what it reads: one
- * UTF-16 code unit in each step instead of four bytes, so that nothing is encoded; and two seeds give 64 bits.
+ * Source: MurmurHash3 (Austin Appleby, 2011, public domain), its mixing and its constants. We differ in what it reads:
+ * one UTF-16 code unit in each step instead of four bytes, so that nothing is encoded; and two seeds give 64 bits.
  */
 
 /** 64 bits, in two 32-bit integers. */

@@ -1,5 +1,6 @@
 /**
- * Which guarantee reads and writes by quorum give: computed from the quorums, the versions and the repair, never declared.
+ * Which guarantee reads and writes by quorum give: computed from the quorums, the versions and the repair, never
+ * declared.
  *
  * That reads meet writes is sold as strong consistency and is not: it is the first of three steps. Left out: what time
  * brings. A level is what holds always; how fresh a stale read is likely to be is a question of probability.
@@ -13,7 +14,8 @@ import { bothRules } from './joint'
 import { type QuorumSystem, type Quorums, quorumsOf } from './quorums'
 
 /**
- * The consistency levels of quorums, from weakest to strongest. Each includes the previous ones, and "newer" is by version.
+ * The consistency levels of quorums, from weakest to strongest. Each includes the previous ones, and "newer" is by
+ * version.
  *
  * - `stale`: a read can miss any write.
  * - `regular`: a read returns the last write acknowledged before it began, or a newer one.
@@ -39,7 +41,8 @@ export interface LevelOptions {
    *
    * - `background`: the read updates stale replicas without waiting.
    * - `awaited`: the read waits until a write quorum has the value.
-   * - `until equal`: the read repeats until a read quorum that is also a write quorum has exactly the value, as `latticeRead` does.
+   * - `until equal`: the read repeats until a read quorum that is also a write quorum has exactly the value, as
+   *   `latticeRead` does.
    */
   readonly repair: 'none' | 'background' | 'awaited' | 'until equal'
   /** With `sloppy`, stand-ins count instead of members, as in Dynamo. Default: `strict`. */
@@ -55,13 +58,14 @@ export interface Level {
   readonly missing?: string
 }
 
-// If a read queries all replicas, `none` is as good as `awaited`. Reads `until equal` also use a write quorum, so they overlap
-// writes wherever writes overlap each other, for any R.
+// If a read queries all replicas, `none` is as good as `awaited`. Reads `until equal` also use a write quorum, so they
+// overlap writes wherever writes overlap each other, for any R.
 /**
  * Returns the consistency level that a quorum setup guarantees under any delay, loss or partition.
  *
- * It assumes that replicas keep their data, accept only newer versions and are counted once. Retries must keep their version, and
- * members must change through joint epochs. The level is `stale` if reads can miss writes or stand-ins count. Otherwise:
+ * It assumes that replicas keep their data, accept only newer versions and are counted once. Retries must keep their
+ * version, and members must change through joint epochs. The level is `stale` if reads can miss writes or stand-ins
+ * count. Otherwise:
  *
  * | versioning | `none`, `background` | `awaited` | `until equal` |
  * |---|---|---|---|

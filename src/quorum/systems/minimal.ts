@@ -4,8 +4,8 @@
 import { decided, nextMember, type Rest } from './diagram'
 import type { Quorums } from './quorums'
 
-// O(rule) for each member of each quorum found. With unequal votes or repeated members, it also finds and skips some that are not
-// minimal.
+// O(rule) for each member of each quorum found. With unequal votes or repeated members, it also finds and skips some
+// that are not minimal.
 /**
  * Iterates over all minimal quorums, in member order. There can be many: majorities of 15 members have 6,435.
  *

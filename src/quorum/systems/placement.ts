@@ -1,9 +1,10 @@
 /**
  * Which members hold a key: weighted rendezvous hashing, spread over zones.
  *
- * Every member draws a number for the key from a hash of both, and the best draws win; so whoever knows the members knows
- * the answer, without a table and without a server. When a member comes, goes or changes weight, only copies to or from
- * that member move. Left out: a cache, which a caller keeps by key as long as the placement is the same reference.
+ * Every member draws a number for the key from a hash of both, and the best draws win; so whoever knows the members
+ * knows the answer, without a table and without a server. When a member comes, goes or changes weight, only copies to
+ * or from that member move. Left out: a cache, which a caller keeps by key as long as the placement is the same
+ * reference.
  */
 import { ln } from '../../core/base/math'
 import { checkNumber, checkThat, checkWhole } from './checks'
@@ -35,20 +36,19 @@ export interface PlacedMember {
   readonly hash: readonly [high: number, low: number]
 }
 
-// O(members × id length).
-// Source: Thaler, Ravishankar, "Using Name-Based Mappings to Increase Hit Rates" (IEEE/ACM Transactions on Networking, 1998), and
-// Schindelhauer, Schomaker, "Weighted Distributed Hash Tables" (SPAA 2005), section 3.3, the logarithmic method: with u drawn from
-// (0, 1], the smallest -ln(u) / weight wins. We differ in zones, which neither has, and in a logarithm that is the same on every
-// engine.
+// O(members × id length). Source: Thaler, Ravishankar, "Using Name-Based Mappings to Increase Hit Rates" (IEEE/ACM
+// Transactions on Networking, 1998), and Schindelhauer, Schomaker, "Weighted Distributed Hash Tables" (SPAA 2005),
+// section 3.3, the logarithmic method: with u drawn from (0, 1], the smallest -ln(u) / weight wins. We differ in zones,
+// which neither has, and in a logarithm that is the same on every engine.
 /**
  * Assigns keys to members by weighted rendezvous hashing across zones. The order of the members does not matter.
  *
- * A key is never twice on one member. So with several replicas, heavy members hold slightly less than their weight, and members of
- * small zones hold more.
+ * A key is never twice on one member. So with several replicas, heavy members hold slightly less than their weight, and
+ * members of small zones hold more.
  *
  * @param options.replicas N, the number of copies of each key.
- * @throws InvariantError `argument` if ids repeat, a weight is not from 0.000001 to 1,000,000, or `replicas` is not a whole number
- * from 1 to the number of members.
+ * @throws InvariantError `argument` if ids repeat, a weight is not from 0.000001 to 1,000,000, or `replicas` is not a
+ * whole number from 1 to the number of members.
  *
  * @example
  * ```ts
@@ -74,8 +74,8 @@ export function placement(options: {
   return { replicas: options.replicas, members, isEven: members.every(({ weight }) => weight === members[0]?.weight) }
 }
 
-// One hash of the key and O(members), plus a logarithm per member if weights differ. About 0.03 ms for 1,000 members of equal
-// weight, and 0.2 ms otherwise.
+// One hash of the key and O(members), plus a logarithm per member if weights differ. About 0.03 ms for 1,000 members of
+// equal weight, and 0.2 ms otherwise.
 /**
  * Returns the ids of the members that hold a key, best first. They are spread evenly across zones.
  *
@@ -91,14 +91,13 @@ export function replicasOf(placement: Placement, key: string): readonly string[]
   return firstMembers(placement, key, placement.replicas)
 }
 
-// O(members × log members).
-// Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. A write that stand-ins take
-// does not count for a strict quorum.
+// O(members × log members). Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007),
+// section 4.6. A write that stand-ins take does not count for a strict quorum.
 /**
  * Returns the ids of all members in a key's order of preference: its replicas, then their stand-ins.
  *
- * The list has the best member of each zone, then the second best, and so on. Skipping a member that is down does not change the
- * order.
+ * The list has the best member of each zone, then the second best, and so on. Skipping a member that is down does not
+ * change the order.
  *
  * @example
  * ```ts
@@ -113,7 +112,8 @@ export function preferenceList(placement: Placement, key: string): readonly stri
 }
 
 /**
- * Returns the fraction of copies that must move when one placement replaces another. A change to one member moves only its share.
+ * Returns the fraction of copies that must move when one placement replaces another. A change to one member moves only
+ * its share.
  *
  * @param keys The keys, or a sample size k. A sample has an error of about 1 / sqrt(k × replicas).
  * @throws InvariantError `argument` if there are no keys, or the sample size exceeds 10,000,000.
@@ -166,7 +166,8 @@ function firstMembers(placement: Placement, key: string, count: number): string[
 
 function drawn({ members, isEven }: Placement, key: KeyHash): Drawn[] {
   return members.map(member => {
-    // From (0, 1) and exact. At 32 bits the logarithm tells any two draws apart, so even and uneven weights agree on the order.
+    // From (0, 1) and exact. At 32 bits the logarithm tells any two draws apart, so even and uneven weights agree on
+    // the order.
     const draw = (pairHash(key, member.hash) + 0.5) / 4294967296
     return { member, cost: isEven ? -draw : -ln(draw) / member.weight }
   })

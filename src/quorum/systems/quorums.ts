@@ -1,9 +1,9 @@
 /**
  * Which sets of members suffice: quorums as data, and the predicate that an operation asks after each answer.
  *
- * Counts, weighted votes, grids, hierarchies and joint quorums are all built from one thing, a threshold whose parts are
- * members or thresholds again. So one small interpreter serves all of them, a rule can be stored with its epoch as JSON,
- * and what a system is worth is computed exactly. Left out: whom to ask, and in which order.
+ * Counts, weighted votes, grids, hierarchies and joint quorums are all built from one thing, a threshold whose parts
+ * are members or thresholds again. So one small interpreter serves all of them, a rule can be stored with its epoch as
+ * JSON, and what a system is worth is computed exactly. Left out: whom to ask, and in which order.
  */
 import { invariant, show } from '../../core/base/error'
 import { checkThat } from './checks'
@@ -59,9 +59,10 @@ export const quorumMembersMax = 64
 /**
  * Creates quorums from a custom rule. For the common rules, use `counts`, `weights`, `grid`, `hierarchy` or `joint`.
  *
- * @throws InvariantError `argument` if a name is empty, not a string or repeated in a threshold, or there are more than 64 members.
- * @throws InvariantError `argument` if a threshold has no parts or invalid votes, or `needed` is not from 1 to the total of its
- * votes.
+ * @throws InvariantError `argument` if a name is empty, not a string or repeated in a threshold, or there are more than
+ * 64 members.
+ * @throws InvariantError `argument` if a threshold has no parts or invalid votes, or `needed` is not from 1 to the
+ * total of its votes.
  *
  * @example
  * ```ts

@@ -2,8 +2,8 @@
 import type { ReadWrite } from './counts'
 import { type QuorumSystem, systemOf } from './quorums'
 
-// Source: Gifford, "Weighted Voting for Replicated Data" (SOSP 1979). We differ in refusing members without votes: they are caches,
-// and a request to them never counts toward a quorum.
+// Source: Gifford, "Weighted Voting for Replicated Data" (SOSP 1979). We differ in refusing members without votes: they
+// are caches, and a request to them never counts toward a quorum.
 /**
  * Creates a quorum system of weighted votes. A read needs `read` votes, and a write needs `write` votes.
  *
@@ -11,7 +11,8 @@ import { type QuorumSystem, systemOf } from './quorums'
  *
  * @param votes The votes of each member, as a `Map` or a list of pairs.
  * @throws InvariantError `argument` if there are no members, more than 64 or duplicates.
- * @throws InvariantError `argument` if a vote is not a whole number from 1, or `read` or `write` is not one from 1 to the total.
+ * @throws InvariantError `argument` if a vote is not a whole number from 1, or `read` or `write` is not one from 1 to
+ * the total.
  *
  * @example
  * ```ts

@@ -1,8 +1,8 @@
 /**
  * The list of a user's rooms on this device. It is a storage with one record per room, and a head.
  *
- * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before
- * anything is written to it, so no crash hides an unsent change. Only the holder of a room's storage changes its record.
+ * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before anything
+ * is written to it, so no crash hides an unsent change. Only the holder of a room's storage changes its record.
  */
 
 import { newName } from '../../store/persistence/own-name'

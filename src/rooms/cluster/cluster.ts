@@ -1,8 +1,10 @@
 /**
- * Several processes that share rooms through an engine. Each room is open in one of them, its owner, and the others forward to it.
+ * Several processes that share rooms through an engine. Each room is open in one of them, its owner, and the others
+ * forward to it.
  *
- * A process that wants a room asks its owner to save and close it, and replaces only an owner that is silent. That is safe even if the
- * owner is alive, since its next write finds the new claim (`room-log.ts`). Notices about owners are only hints.
+ * A process that wants a room asks its owner to save and close it, and replaces only an owner that is silent. That is
+ * safe even if the owner is alive, since its next write finds the new claim (`room-log.ts`). Notices about owners are
+ * only hints.
  */
 
 import { createECDH, randomBytes } from 'node:crypto'
@@ -160,7 +162,10 @@ export function cluster(host: ClusterHost): Cluster {
     lost.evict()
   }
 
-  /** Resolves to the process that keeps a room. Otherwise it resolves to undefined once the owner has closed the room or is dead. */
+  /**
+   * Resolves to the process that keeps a room. Otherwise it resolves to undefined once the owner has closed the room or
+   * is dead.
+   */
   async function keeperOf(
     room: string,
     key: string,

@@ -1,7 +1,8 @@
 /**
  * A room that another process has: the connections of its clients are passed on to that process, frame by frame.
  *
- * This process has authorized the client. It sends the permissions in a header, signed with the secret that the two processes share.
+ * This process has authorized the client. It sends the permissions in a header, signed with the secret that the two
+ * processes share.
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
@@ -21,7 +22,10 @@ import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from 
 
 /** The ids of the two processes, the permissions, and the signature. */
 const header = 'meldkit-forward'
-/** The statuses with which a process says that it does not have the room, is another process, or cannot take the connection now. */
+/**
+ * The statuses with which a process says that it does not have the room, is another process, or cannot take the
+ * connection now.
+ */
 export const [notOwner, otherProcess, later] = [409, 421, 503]
 /** A process that is alive, but does not answer on its port, is awaited for 20 s. */
 const ticksMax = 40
@@ -106,7 +110,10 @@ export function remoteRoom(
   }
 }
 
-/** Waits for the answer of an owner, as long as its process gives signs of life: a takeover would only add to the load of a busy one. */
+/**
+ * Waits for the answer of an owner, as long as its process gives signs of life: a takeover would only add to the load
+ * of a busy one.
+ */
 function answerOf(
   { clock, processes }: Forwarder,
   socket: WebSocket,

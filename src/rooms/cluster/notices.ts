@@ -1,8 +1,9 @@
 /**
- * The one stream that all processes of a cluster follow: it carries signs of life, the owners of rooms and changed permissions.
+ * The one stream that all processes of a cluster follow: it carries signs of life, the owners of rooms and changed
+ * permissions.
  *
- * A process ignores everything before its own first message. So what it receives comes from processes that use this very engine
- * now, even if the engine holds a restored backup.
+ * A process ignores everything before its own first message. So what it receives comes from processes that use this
+ * very engine now, even if the engine holds a restored backup.
  */
 
 import { byteReader } from '../../codec/byte-reader'
@@ -17,13 +18,19 @@ import { ignore, type Signal, signal, sleep, within } from '../waiting'
 import type { Profile } from './profile'
 
 export type Notice =
-  /** The sender has started, or has missed notices. Every process answers with `alive`, and with `owns` for each of its rooms. */
+  /**
+   * The sender has started, or has missed notices. Every process answers with `alive`, and with `owns` for each of its
+   * rooms.
+   */
   | { readonly kind: 'hello'; readonly profile: Profile }
   | { readonly kind: 'alive'; readonly profile: Profile; readonly address: string | null }
   /** Asks a process for `alive`. `shared` is an address of it at which another process has answered. */
   | { readonly kind: 'ask'; readonly to: string; readonly shared: string | null }
   | { readonly kind: 'closing' | 'left' }
-  /** The sender has won a claim, has replaced a claim, or has closed the room. `revision` is 0 unless the room has strong data. */
+  /**
+   * The sender has won a claim, has replaced a claim, or has closed the room. `revision` is 0 unless the room has
+   * strong data.
+   */
   | { readonly kind: 'owns' | 'moved'; readonly room: string; readonly key: string }
   | { readonly kind: 'closed'; readonly room: string; readonly key: string; readonly revision: number }
   /** Asks an owner to save and close a room. */
@@ -63,7 +70,10 @@ const answerMs = 5000
 const retryMs = 500
 /** Every engine takes messages of this size. */
 const batchBytesMax = 32 * 1024
-/** An empty snapshot lets the engine drop old notices. All processes count from a snapshot, so they take it at the same position. */
+/**
+ * An empty snapshot lets the engine drop old notices. All processes count from a snapshot, so they take it at the same
+ * position.
+ */
 const kilobytesPerSnapshot = 1000
 
 export function notices(host: NoticesHost): Notices {

@@ -17,7 +17,9 @@ export interface Owners {
   readonly failureOf: (room: string, key: string) => Failure | undefined
   /** Returns a promise for the notice that a claim is closed. Call `end` afterwards. */
   readonly closing: (key: string) => { readonly promise: Promise<true>; readonly end: () => void }
-  /** Resolves once no other process is taking a room over. Without that wait, the old owner would claim it again first. */
+  /**
+   * Resolves once no other process is taking a room over. Without that wait, the old owner would claim it again first.
+   */
   readonly handedOver: (room: string) => Promise<void> | undefined
 }
 

@@ -1,8 +1,8 @@
 /**
  * The other processes of a cluster: where they are, and whether they are alive.
  *
- * A process is known only from its notices, so one that uses another engine is never contacted. Silence is counted in ticks, so a
- * pause of this process does not count.
+ * A process is known only from its notices, so one that uses another engine is never contacted. Silence is counted in
+ * ticks, so a pause of this process does not count.
  */
 
 import { createHmac, type ECDH, timingSafeEqual } from 'node:crypto'

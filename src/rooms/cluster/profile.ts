@@ -7,7 +7,10 @@ import type { RoomServerOptions } from '../options'
 
 export interface Profile {
   readonly startedMs: number
-  /** 2 with rules or actions, 1 with other checks, hooks or feeds, and 0 for a process that only opens rooms, such as a job. */
+  /**
+   * 2 with rules or actions, 1 with other checks, hooks or feeds, and 0 for a process that only opens rooms, such as a
+   * job.
+   */
   readonly guard: number
   /** A hash of its schema, the source text of its rules and actions, its feeds and its `version`. */
   readonly code: string
@@ -25,7 +28,10 @@ export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: num
   return { startedMs, guard, code: createHash('sha256').update(content).digest('base64url'), publicKey }
 }
 
-/** Returns true if a process takes rooms over from another. It never holds both ways, and equal processes leave each other alone. */
+/**
+ * Returns true if a process takes rooms over from another. It never holds both ways, and equal processes leave each
+ * other alone.
+ */
 export function outranks(a: Profile, b: Profile): boolean {
   return a.guard === b.guard ? a.code !== b.code && a.startedMs > b.startedMs : a.guard > b.guard
 }

@@ -62,7 +62,9 @@ export interface Copy {
   readonly records: Records
 }
 
-/** Rejects if the schema cannot open the records. A store reads them, so that migrations apply as they do in a server. */
+/**
+ * Rejects if the schema cannot open the records. A store reads them, so that migrations apply as they do in a server.
+ */
 export async function openCopy(schema: Schema, { records: given, exported }: Loaded): Promise<Copy> {
   const records = new Map(given)
   const storage = keptStorage(records)
@@ -104,7 +106,10 @@ export function rowIn(view: unknown, key: Scalar): unknown {
   return view.get ? view.get(key) : view.has(key) ? key : undefined
 }
 
-/** Returns the keys of the rows that differ. O(changed rows) if both states come from one store, and it never builds a long text. */
+/**
+ * Returns the keys of the rows that differ. O(changed rows) if both states come from one store, and it never builds a
+ * long text.
+ */
 export function changedKeys(context: StoreContext, field: Field, before: Content, after: Content): readonly Scalar[] {
   if (isUnchanged(context, field, before, after)) return []
   if (isLocal(field) && !isKeyed(fieldValue(context, field, emptyContent(context)))) return [wholeKey]

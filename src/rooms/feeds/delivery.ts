@@ -25,12 +25,18 @@ export interface DeliveryHost {
   readonly clock: Clock
   readonly lanes: Lanes
   readonly onError: (error: unknown) => void
-  /** Saves records of the journal, after the earlier writes of the room. Resolves to the content that is saved with them. */
+  /**
+   * Saves records of the journal, after the earlier writes of the room. Resolves to the content that is saved with
+   * them.
+   */
   readonly save: (changes: readonly RecordChange[]) => Promise<Content>
 }
 
 export interface Delivery {
-  /** Returns the records that belong to a write, and the function to call once it is saved. Undefined if no row has changed. */
+  /**
+   * Returns the records that belong to a write, and the function to call once it is saved. Undefined if no row has
+   * changed.
+   */
   readonly prepare: (
     before: Content,
     after: Content,
@@ -64,7 +70,10 @@ export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal,
   let retryMs = retryMsMin
   let isStopped = false
 
-  /** An owner that was replaced finds the position of its successor. Its write then fails, so it cannot send its older rows. */
+  /**
+   * An owner that was replaced finds the position of its successor. Its write then fails, so it cannot send its older
+   * rows.
+   */
   async function locate(): Promise<NonNullable<typeof at>> {
     const position = await positionIn(named, room)
     const number = journal.numberOf(position)

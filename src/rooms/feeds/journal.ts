@@ -1,10 +1,12 @@
 /**
- * The keys of the rows that a feed may still lack. They are saved in the same write as their change, so a restart costs no full copy.
+ * The keys of the rows that a feed may still lack. They are saved in the same write as their change, so a restart costs
+ * no full copy.
  *
- * Each such write has the next number. A position is that number and the *life*, a random id of the opening that wrote it. So a
- * room that went back to a backup does not mistake a later position for one of its own.
+ * Each such write has the next number. A position is that number and the *life*, a random id of the opening that wrote
+ * it. So a room that went back to a backup does not mistake a later position for one of its own.
  *
- * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` the keys by field. Each is one value in a `checked` frame.
+ * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` the keys by field. Each is one value in a
+ * `checked` frame.
  */
 
 import type { Json } from '../../codec/value'
@@ -83,7 +85,10 @@ export function openJournal(
 
   const positionOf = (number: number): string => `${number}.${head.lives.findLast(([first]) => first <= number)?.[1]}`
 
-  /** Merges the newest old entry into those before it while they are about as large, so each key is rewritten O(log n) times. */
+  /**
+   * Merges the newest old entry into those before it while they are about as large, so each key is rewritten O(log n)
+   * times.
+   */
   function mergeOld(): Entry | undefined {
     const end = entries.length - separateMax
     let [start, size] = [end - 1, entries[end - 1]?.size ?? 0]

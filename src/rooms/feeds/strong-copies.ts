@@ -1,4 +1,6 @@
-/** The saved values of a room's strong registers. They follow its writes, so a changed row costs only its own record. */
+/**
+ * The saved values of a room's strong registers. They follow its writes, so a changed row costs only its own record.
+ */
 
 import { memoByIdentity } from '../../core/base/memo'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'

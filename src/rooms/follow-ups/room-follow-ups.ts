@@ -1,4 +1,7 @@
-/** The follow-ups of an open room. It registers the room among the due ones, and delivers the follow-ups for other rooms. */
+/**
+ * The follow-ups of an open room. It registers the room among the due ones, and delivers the follow-ups for other
+ * rooms.
+ */
 
 import { failed, ok } from '../../core/base/outcome'
 import { emptyChamp } from '../../core/collections/champ'

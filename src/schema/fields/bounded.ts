@@ -26,7 +26,10 @@ export interface Bounded<
 
 /** Options of `bounded`. */
 export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise extends 'fail' | 'serve'> {
-  /** The maximum age of a `fresh` read, such as `'5s'`. Such a read includes every write that any member had that long ago. */
+  /**
+   * The maximum age of a `fresh` read, such as `'5s'`. Such a read includes every write that any member had that long
+   * ago.
+   */
   readonly staleness: Duration
   /** The maximum number of writes that may be known to be missing from a `fresh` read. Default: no limit. */
   readonly versions?: number
@@ -42,8 +45,8 @@ export interface BoundedOptions<Over extends 'eventual' | 'causal', Otherwise ex
  * Declares a field whose reads are synchronous and report whether they are within a staleness limit.
  *
  * @throws InvariantError `duration` if a duration is missing or invalid.
- * @throws InvariantError `argument` if `staleness` is 0, `versions` is not an integer of at least 0, or `serveUpTo` is less than
- * `staleness`.
+ * @throws InvariantError `argument` if `staleness` is 0, `versions` is not an integer of at least 0, or `serveUpTo` is
+ * less than `staleness`.
  *
  * @example
  * ```ts

@@ -60,8 +60,8 @@ export function quorumProblem(datum: Quorum<AnyCrdt>, members: readonly string[]
 }
 
 /**
- * The quorums among these members. Where the sizes do not meet there, nothing is read or written but while members change; then
- * majorities keep what is there.
+ * The quorums among these members. Where the sizes do not meet there, nothing is read or written but while members
+ * change; then majorities keep what is there.
  */
 export function quorumsAmong(datum: Quorum<AnyCrdt>, members: readonly string[]): QuorumSystem {
   if (quorumProblem(datum, members) !== undefined) return majorities(members)

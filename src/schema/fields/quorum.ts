@@ -31,8 +31,8 @@ export interface QuorumOptions {
   /** The number of members that must store a write. Default: `'majority'`. */
   readonly write?: QuorumSize
   /**
-   * The timing of read repair. With `awaited`, a read waits until enough members have its result, so no later read is older. That
-   * takes a second round trip if members differ. Default: `'background'`.
+   * The timing of read repair. With `awaited`, a read waits until enough members have its result, so no later read is
+   * older. That takes a second round trip if members differ. Default: `'background'`.
    */
   readonly repair?: QuorumRepair
   /** The behavior without a quorum: `fail` after a few seconds, or `queue` until the deadline. Default: `'fail'`. */

@@ -1,8 +1,8 @@
 /**
  * Encodes what a session has seen as a short string that fits a cookie, header or URL.
  *
- * A token names changes by a hash of the writer's id and a counter. A replica with a causal change also has everything its author
- * had seen, so a few changes stand for all. `frontier.ts` chooses them.
+ * A token names changes by a hash of the writer's id and a counter. A replica with a causal change also has everything
+ * its author had seen, so a few changes stand for all. `frontier.ts` chooses them.
  */
 
 import { type CausalContext, prefixOf } from '../../clocks/causal-context'
@@ -21,7 +21,9 @@ import { keyHash } from '../../quorum/systems/key-hash'
 /** An opaque string that records what a session has seen. `read` and `change` of a session field return one. */
 export type SessionToken = Brand<string, 'SessionToken'>
 
-/** The number of the last change that a session has seen of a writer, by the hash of the writer's id, ascending by hash. */
+/**
+ * The number of the last change that a session has seen of a writer, by the hash of the writer's id, ascending by hash.
+ */
 type Entries = readonly (readonly [hash: number, counter: number])[]
 
 const version = 1
@@ -81,8 +83,8 @@ export function tokenOf({ ids, values }: VersionVector): SessionToken {
 }
 
 /**
- * How many writers a token names of whom something is missing in `seen`, the context of causal data. 0: all that the session has
- * seen is there. O(n) for n writers named, and O(w) once for the w writers of a context.
+ * How many writers a token names of whom something is missing in `seen`, the context of causal data. 0: all that the
+ * session has seen is there. O(n) for n writers named, and O(w) once for the w writers of a context.
  *
  * @throws DecodeError when it is no token.
  */

@@ -9,7 +9,8 @@ export interface Session<T extends AnyCrdt> {
   readonly type: T
 }
 
-// Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session Guarantees for Weakly Consistent Replicated Data" (PDIS 1994).
+// Terry, Demers, Petersen, Spreitzer, Theimer & Welch, "Session Guarantees for Weakly Consistent Replicated Data" (PDIS
+// 1994).
 /**
  * Declares a field where a client with a session token always sees its own writes, on any server.
  *

@@ -7,7 +7,10 @@ import type { Presence } from '../../types/presence'
 import type { Register } from '../../types/register'
 import type { GuaranteeFacts } from '../facts'
 
-/** The data types of weak fields. Each write replaces the writer's previous one, so the next message makes up for a lost one. */
+/**
+ * The data types of weak fields. Each write replaces the writer's previous one, so the next message makes up for a lost
+ * one.
+ */
 export type WeakType = Presence<unknown> | LwwRegister<unknown> | Register<unknown>
 
 /** The declaration of a weak field. */
@@ -28,9 +31,15 @@ export interface Weak<T extends WeakType> {
 export interface WeakOptions {
   /** The time a value stays visible after its writer last sent it. Default: `'30s'`. */
   readonly expire?: Duration
-  /** The minimum time between two messages to a peer. Only the latest value is sent. Default: 0, which batches one event loop tick. */
+  /**
+   * The minimum time between two messages to a peer. Only the latest value is sent. Default: 0, which batches one event
+   * loop tick.
+   */
   readonly gather?: Duration
-  /** True to resend the value while the store is open, and remove it on `close()`. With false, a value simply expires. Default: true. */
+  /**
+   * True to resend the value while the store is open, and remove it on `close()`. With false, a value simply expires.
+   * Default: true.
+   */
   readonly repeat?: boolean
   /** The maximum number of writers that a replica keeps, which limits its memory. Default: 1,000. */
   readonly writersMax?: number
@@ -39,8 +48,8 @@ export interface WeakOptions {
 /**
  * Declares a field for short-lived values, such as online status or cursors. Values are not stored, and they expire.
  *
- * @throws InvariantError `argument` if the type is not `presence`, `lwwRegister` or `register`, if `expire` is not longer than
- * `gather`, or if `writersMax` is not a positive integer.
+ * @throws InvariantError `argument` if the type is not `presence`, `lwwRegister` or `register`, if `expire` is not
+ * longer than `gather`, or if `writersMax` is not a positive integer.
  * @throws InvariantError `duration` if a duration is invalid.
  *
  * @example

@@ -78,7 +78,10 @@ export function checkMapped(old: AnyCrdt, conversion: AnyConversion): void {
   if (tag !== 'presence') checkInitial(old, value => checkValue(conversion.back(checkValue(conversion.to(value)))))
 }
 
-/** Returns `old` with the view and mutators of `shape`. Each mutator runs on a copy, whose value is then written to `old`. */
+/**
+ * Returns `old` with the view and mutators of `shape`. Each mutator runs on a copy, whose value is then written to
+ * `old`.
+ */
 export function retypedType(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConversion | undefined): AnyCrdt {
   const to = (value: unknown): unknown => shownAs(shape, value, conversion)
   const initial = orElse(() => to(old.view(old.bottom)), shape.view(shape.bottom))
@@ -152,7 +155,10 @@ function storedAs(value: unknown, before: unknown, conversion: AnyConversion | u
   return conversion ? conversion.back(value) : plainValue(value, before)
 }
 
-/** Turns maps into objects and sets into arrays. Elements keep the positions that they had `before`, so a list gets few edits. */
+/**
+ * Turns maps into objects and sets into arrays. Elements keep the positions that they had `before`, so a list gets few
+ * edits.
+ */
 function plainValue(value: unknown, before: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || isDate(value)) return value
   const part = (item: unknown, key: string | number): unknown =>
@@ -174,14 +180,21 @@ function isMap(value: unknown): value is ReadonlyMap<string | number, unknown> {
 
 type Around = (work: () => unknown) => unknown
 
-/** Runs every use of some mutators, and of those that they return, inside `around`. Values are frozen, and mutators are not. */
+/**
+ * Runs every use of some mutators, and of those that they return, inside `around`. Values are frozen, and mutators are
+ * not.
+ */
 function intercepted(edit: unknown, around: Around): unknown {
   if (Object.isFrozen(edit) || edit instanceof Uint8Array) return edit
   return new Proxy(edit as object, {
     get(target, name) {
       const found = around(() => Reflect.get(target, name))
       if (typeof found !== 'function') return intercepted(found, around)
-      return (...args: unknown[]) => intercepted(around(() => found.apply(target, args)), around) // biome-ignore format: one line
+      return (...args: unknown[]) =>
+        intercepted(
+          around(() => found.apply(target, args)),
+          around,
+        )
     },
   })
 }

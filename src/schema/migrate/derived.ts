@@ -1,5 +1,6 @@
 /**
- * Defaults derived from older fields. They are computed on reading and never written, so two replicas cannot both add one.
+ * Defaults derived from older fields. They are computed on reading and never written, so two replicas cannot both add
+ * one.
  */
 
 import { checkValue } from '../../codec/check-value'

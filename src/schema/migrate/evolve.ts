@@ -1,7 +1,8 @@
 /**
  * Declares the next version of a schema, and records how that version is stored.
  *
- * A changed field carries its slot, and each call leaves a note under a new symbol. So schemas can be spread and combined.
+ * A changed field carries its slot, and each call leaves a note under a new symbol. So schemas can be spread and
+ * combined.
  */
 
 import { isPlainObject } from '../../codec/value'
@@ -27,7 +28,8 @@ interface Note extends Migrating {
  *
  * It also accepts a type that contains structs. Each field keeps the conflict rule of its original type.
  *
- * @throws InvariantError `schema` if a step on a type is impossible. For a schema, `open` rejects with that error instead.
+ * @throws InvariantError `schema` if a step on a type is impossible. For a schema, `open` rejects with that error
+ * instead.
  *
  * @example
  * ```ts

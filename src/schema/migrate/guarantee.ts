@@ -46,7 +46,10 @@ function isAtLeast(a: QuorumSize, b: QuorumSize): boolean {
   return a === b || a === 'all' || b === 1 || (typeof a === 'number' && typeof b === 'number' && a > b)
 }
 
-/** Returns true if the eventual class needs causal delivery. Rejects causal fields in both classes, which have no common order. */
+/**
+ * Returns true if the eventual class needs causal delivery. Rejects causal fields in both classes, which have no common
+ * order.
+ */
 export function needsOrder(slots: readonly Slot[]): boolean {
   const causal = slots.filter(
     slot => !slot.isRemoved && slot.declarations && classOf(slot.declarations[0]) === 'causal',

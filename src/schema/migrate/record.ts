@@ -55,7 +55,9 @@ const positionsIn = /* @__PURE__ */ memoByIdentity(
   ({ children }: AnyCrdt) => new Map(children.map(([name], at) => [name, at])),
 )
 
-/** Finds a field in a stored record. It is empty if the record lacks it, as that of a peer with limited permissions may. */
+/**
+ * Finds a field in a stored record. It is empty if the record lacks it, as that of a peer with limited permissions may.
+ */
 function fieldIn(slot: Slot, record: AnyCrdt, state: StructState): TypedState {
   const at = positionsIn(record).get(slot.name)
   if (at === undefined) return [slot.type, slot.type.bottom]

@@ -1,11 +1,12 @@
 /**
  * Ranks: strings that order rows, with room for another one between any two.
  *
- * A rank is the digits of a fraction in base 36. It never ends in 0, so different ranks are different numbers. Digits and
- * lowercase letters also sort alike in the usual collations of databases.
+ * A rank is the digits of a fraction in base 36. It never ends in 0, so different ranks are different numbers. Digits
+ * and lowercase letters also sort alike in the usual collations of databases.
  *
  * The idea is known as fractional indexing. Halving a gap adds a digit at every fifth insertion. So at an open end we
- * count instead, and each leading `z` or `0` gives the counter one more digit. n insertions in a row need O(log n) digits.
+ * count instead, and each leading `z` or `0` gives the counter one more digit. n insertions in a row need O(log n)
+ * digits.
  */
 
 import { invariant, show } from '../../core/base/error'
@@ -16,7 +17,8 @@ import { hashKey } from '../../core/collections/key'
  *
  * @param before The rank of the previous row, or undefined at the start.
  * @param after The rank of the next row, or undefined at the end.
- * @param key The key of the row. It adds five characters, so that concurrent insertions at one position get different ranks.
+ * @param key The key of the row. It adds five characters, so that concurrent insertions at one position get different
+ * ranks.
  * @throws InvariantError `argument` if a bound is not a rank, or `before` is not less than `after`.
  *
  * @example

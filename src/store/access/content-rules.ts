@@ -1,5 +1,6 @@
 /**
- * Rules about the content of fields. A server enforces them (`rules.ts`), and a client previews them on its own changes.
+ * Rules about the content of fields. A server enforces them (`rules.ts`), and a client previews them on its own
+ * changes.
  */
 
 import { isPlainObject } from '../../codec/value'
@@ -28,7 +29,8 @@ export type SchemaRules<S, User> = {
 type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | RowRules<unknown, unknown>
 
 /**
- * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to fail early.
+ * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to
+ * fail early.
  *
  * @throws InvariantError `argument` if a rule is invalid, or its field is not in the schema.
  *
@@ -88,7 +90,9 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
 /** A reason must fit into the message that carries it. */
 const reasonLengthMax = 500
 
-/** Ends a rule that asks for the server's time, or for the user before a server has named one. The server decides then. */
+/**
+ * Ends a rule that asks for the server's time, or for the user before a server has named one. The server decides then.
+ */
 const onlyOnServer = Symbol('only on the server')
 
 function previewOf(reasonOf: Rules['check'], context: PreviewHost, rejected: (rejection: Rejection) => void): Preview {

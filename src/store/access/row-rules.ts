@@ -33,7 +33,9 @@ export interface RowChange<Row, User> extends RuledChange<Row | undefined, User>
 export interface RowRules<Row, User> {
   /** Returns true if a user may read a row. It must depend only on its argument. Default: all rows are readable. */
   readonly read?: (row: RowRead<Row, User>) => boolean
-  /** Returns `true` to allow a change of a row, or the reason to reject it. Changing an existing row also needs `read`. */
+  /**
+   * Returns `true` to allow a change of a row, or the reason to reject it. Changing an existing row also needs `read`.
+   */
   readonly write?: (change: RowChange<Row, User>) => boolean | string
 }
 
@@ -88,9 +90,11 @@ export function answerOfRows(
 }
 
 /**
- * Returns the keys that a change has written, with their cells before it. A write that loses to a concurrent one counts too.
+ * Returns the keys that a change has written, with their cells before it. A write that loses to a concurrent one counts
+ * too.
  *
- * @param mayBeCopies True if equal cells need not be identical, because the two versions may have been decoded separately.
+ * @param mayBeCopies True if equal cells need not be identical, because the two versions may have been decoded
+ * separately.
  */
 function changedCells(before: Rows, after: Rows, mayBeCopies: boolean): (readonly [key: string, cell: unknown])[] {
   const [a, b] = [behindView(before), behindView(after)]

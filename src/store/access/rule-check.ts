@@ -1,11 +1,15 @@
-/** The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used. */
+/**
+ * The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used.
+ */
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { DataClass } from '../../node/node-message'
 import type { Plan } from '../plan'
 import type { Rights } from './rights'
 
-/** The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined. */
+/**
+ * The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined.
+ */
 export interface RuledChange<Value, User> {
   /** The `user` that `authorize` returned for the author. */
   readonly user: User
@@ -30,7 +34,10 @@ export interface Rejection {
   readonly data: readonly string[]
   /** The reason for the rejection, such as the string that a rule returned. */
   readonly reason: string
-  /** The change itself. Absent if an editor's edit broke a rule, an import was refused, or the store has several servers. */
+  /**
+   * The change itself. Absent if an editor's edit broke a rule, an import was refused, or the store has several
+   * servers.
+   */
   readonly change?: RejectedChange
 }
 

@@ -41,7 +41,10 @@ export interface AccessParts {
 export interface AccessPeers {
   readonly members: () => readonly string[]
   readonly names: { readonly has: (peer: string) => boolean }
-  /** Returns true until the node has processed the newest connection to a peer. Its messages came over an earlier one until then. */
+  /**
+   * Returns true until the node has processed the newest connection to a peer. Its messages came over an earlier one
+   * until then.
+   */
   readonly isUnmet: (peer: string) => boolean
 }
 
@@ -50,7 +53,9 @@ interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
   readonly before: readonly (Grant | undefined)[]
 }
 
-/** How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait. */
+/**
+ * How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait.
+ */
 const goneMax = 1000
 const none: KnownPeer['before'] = []
 
@@ -194,7 +199,12 @@ export class RuledAccess implements Access {
       for (const field of data) {
         // Everybody may leave.
         if (of === 'weak' && value[field] === undefined) continue
-        const change = ruledChange(() => user, () => before(field), () => value[field], () => clock.wallMs()) // biome-ignore format: one line
+        const change = ruledChange(
+          () => user,
+          () => before(field),
+          () => value[field],
+          () => clock.wallMs(),
+        )
         const reason = options.rules.check(field, change)
         if (reason !== undefined) return reason
       }
@@ -272,7 +282,10 @@ export function checkReadRules(rules: StoreOptions['rules'], { fields }: Plan): 
 /** Why a change is rejected by the application's rule. */
 const forbidden = 'It is forbidden by canApply.'
 
-/** Returns the change filter of a store with this `canApply`. Only `true` allows a change; an error goes to `onError` and rejects it. */
+/**
+ * Returns the change filter of a store with this `canApply`. Only `true` allows a change; an error goes to `onError`
+ * and rejects it.
+ */
 export function changeFilterOf(
   canApply: NonNullable<StoreOptions['canApply']>,
   onError: (error: unknown) => void,
@@ -311,7 +324,8 @@ const userBytesMax = 4096
  *
  * @param from what gave them, for messages: `authorize returned`.
  * @param declared the actions of the store. Without them any names pass, since another process may have them.
- * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts itself.
+ * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts
+ * itself.
  */
 export function checkedGrant(given: unknown, from: string, plan: Plan, declared?: Actions): Grant {
   // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.

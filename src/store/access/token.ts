@@ -1,7 +1,8 @@
 /**
  * Tokens that prove the name of a replica: JSON Web Tokens (RFC 7519) signed with HS256, which any backend can issue.
  *
- * The backend that signs users in issues the token, and `authorize` checks it. For other algorithms, see docs/security.md#sign-in-providers.
+ * The backend that signs users in issues the token, and `authorize` checks it. For other algorithms, see
+ * docs/security.md#sign-in-providers.
  */
 
 import { fromBase64Url, toBase64Url } from '../../codec/base64url'
@@ -36,7 +37,10 @@ export interface TokenOptions {
 
 /** Options of `checkToken`, such as `{ audience: 'notes', issuer: 'https://app.example' }`. */
 export interface CheckTokenOptions<Answer extends Admission = Admission> {
-  /** The names of this server. The claim `aud` must have one. Default: tokens with `aud` are refused, unless `admit` reads it. */
+  /**
+   * The names of this server. The claim `aud` must have one. Default: tokens with `aud` are refused, unless `admit`
+   * reads it.
+   */
   readonly audience?: string | readonly string[] | undefined
   /** The accepted values of the claim `iss`. Default: any, or none. */
   readonly issuer?: string | readonly string[] | undefined
@@ -57,7 +61,8 @@ const aheadS = 5
  * Issues a signed JSON Web Token that lets one replica connect. Call it on your backend after sign-in.
  *
  * @param secret At least 32 random bytes, or a string of that length. Only servers may know it.
- * @throws InvariantError `argument` if the secret is too short or the claims are too long; `replica-id` if the name is invalid.
+ * @throws InvariantError `argument` if the secret is too short or the claims are too long; `replica-id` if the name is
+ * invalid.
  *
  * @example
  * ```ts
@@ -97,7 +102,8 @@ export async function issueToken(
 }
 
 /**
- * Verifies the token in a client's `credentials`, for use in `authorize`. Resolves to `true`, or to the reason for refusing it.
+ * Verifies the token in a client's `credentials`, for use in `authorize`. Resolves to `true`, or to the reason for
+ * refusing it.
  *
  * The replica name must match the token. Additional tabs, with names like `ann:phone~x3f9`, match too.
  *
@@ -144,7 +150,8 @@ export async function checkToken<Answer extends Admission = Admission>(
   if (audience !== undefined && ![aud].flat().some(each => isAmong(each, audience)))
     return 'the token is not for this audience (aud)'
   if (audience !== undefined || aud === undefined) return answerTo({ ...claims, sub, exp })
-  // RFC 7519, 4.1.3: a server that `aud` does not name must refuse the token. A callback that reads it decides about that.
+  // RFC 7519, 4.1.3: a server that `aud` does not name must refuse the token. A callback that reads it decides about
+  // that.
   let isRead = false
   const answer = await answerTo({
     ...claims,

@@ -1,9 +1,10 @@
 /**
  * Frames: what a connection carries. Each says what it is, and whether it is the next one and arrived as it left.
  *
- * Format: version and kind (1 byte), checksum (4); the body, up to the end of the frame. The frames of one direction are numbered from 0, and the checksum is
- * of the number and the length, too, so that a frame lost, doubled, replayed, overtaken or cut is found without telling either. A message
- * that does not fit goes as `part` frames before its `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
+ * Format: version and kind (1 byte), checksum (4); the body, up to the end of the frame. The frames of one direction
+ * are numbered from 0, and the checksum is of the number and the length, too, so that a frame lost, doubled, replayed,
+ * overtaken or cut is found without telling either. A message that does not fit goes as `part` frames before its
+ * `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
  */
 import { partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
@@ -67,7 +68,10 @@ export interface Received {
   readonly body: Uint8Array
 }
 
-/** Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice `messageBytesMax`. */
+/**
+ * Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice
+ * `messageBytesMax`.
+ */
 export class FrameReader {
   #next = 0
   /** The buffer of an unfinished message. */

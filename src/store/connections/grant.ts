@@ -145,7 +145,9 @@ export interface Permissions {
   readonly history?: boolean
   /** The eventual, causal, session, bounded and weak fields that the peer can change. Default: none. */
   readonly write?: boolean | readonly string[]
-  /** The strong and quorum fields that the peer can change. List all readable fields of a group, or none. Default: none. */
+  /**
+   * The strong and quorum fields that the peer can change. List all readable fields of a group, or none. Default: none.
+   */
   readonly strong?: boolean | readonly string[]
   /**
    * The actions that the peer can call. Default: none.

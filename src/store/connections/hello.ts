@@ -21,7 +21,10 @@ export interface Hello {
   readonly credentials: string
 }
 
-/** A hello with the room of a client that has one. A room server can then refuse the client of a deleted room before it opens it. */
+/**
+ * A hello with the room of a client that has one. A room server can then refuse the client of a deleted room before it
+ * opens it.
+ */
 export interface RoomHello extends Hello {
   readonly room?: string | undefined
 }

@@ -1,4 +1,6 @@
-/** Lets connections process their input round robin. All of them share `bytesMax` between two turns of the event loop. */
+/**
+ * Lets connections process their input round robin. All of them share `bytesMax` between two turns of the event loop.
+ */
 import { FewSet } from '../few'
 import type { Link } from './link'
 

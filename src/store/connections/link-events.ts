@@ -53,5 +53,8 @@ export interface LinkEnd {
   readonly isTheirs: boolean
 }
 
-/** The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the peer. */
+/**
+ * The result of `authorize`: `true` for full access, permissions, or `false`, a reason or a `Refusal` to refuse the
+ * peer.
+ */
 export type Admission = boolean | string | Permissions | Refusal

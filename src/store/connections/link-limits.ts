@@ -5,7 +5,9 @@ import type { FrameLimits } from './frame'
 export interface LinkLimits extends FrameLimits {
   /** The time in milliseconds for both peers to accept a new connection. Default: 10,000. */
   readonly handshakeMs: number
-  /** The idle time in milliseconds before a ping. After three times as long, the connection is closed. Default: 15,000. */
+  /**
+   * The idle time in milliseconds before a ping. After three times as long, the connection is closed. Default: 15,000.
+   */
   readonly keepAliveMs: number
   /**
    * The maximum bytes of received frames that wait to be processed. Default: 8 MiB.
@@ -13,7 +15,10 @@ export interface LinkLimits extends FrameLimits {
    * Above half of it, the transport pauses reading. If it cannot pause, one more message of `messageBytesMax` may wait.
    */
   readonly inboundBytesMax: number
-  /** The maximum bytes in the send queue, not counting its longest message. A slower peer is disconnected. Default: 16 MiB. */
+  /**
+   * The maximum bytes in the send queue, not counting its longest message. A slower peer is disconnected. Default: 16
+   * MiB.
+   */
   readonly outboundBytesMax: number
 }
 

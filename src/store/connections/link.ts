@@ -1,9 +1,10 @@
 /**
  * One connection: a handshake, then messages and heartbeats, until it closes.
  *
- * A hello carries credentials, so a server sends its own only after it has accepted the client. Other peers send it at once. A welcome
- * follows when the peer is accepted, with its permissions. Messages follow both welcomes. An invalid frame, silence or too much input
- * closes this connection and no other. `links.ts` chooses between several connections to one peer.
+ * A hello carries credentials, so a server sends its own only after it has accepted the client. Other peers send it at
+ * once. A welcome follows when the peer is accepted, with its permissions. Messages follow both welcomes. An invalid
+ * frame, silence or too much input closes this connection and no other. `links.ts` chooses between several connections
+ * to one peer.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -277,7 +278,10 @@ export class Link {
     this.owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
   }
 
-  /** Each side of a handshake sends several frames in a row. They leave together, once the node has handled what arrived with this frame. */
+  /**
+   * Each side of a handshake sends several frames in a row. They leave together, once the node has handled what arrived
+   * with this frame.
+   */
   #cork(): void {
     const uncork = this.connection.cork?.()
     if (uncork) soon(() => afterTurn(uncork))

@@ -1,9 +1,9 @@
 /**
  * Manages all connections of a node: the connected peers, the active connection to each, and the order of their input.
  *
- * A node sends over the newest connection to a peer, and reads older ones until they close. When the active connection changes, the
- * peer is reported as disconnected and connected again, because messages in flight may be lost. Of two instances with one name, the
- * newer one stays connected. Messages are not interpreted here.
+ * A node sends over the newest connection to a peer, and reads older ones until they close. When the active connection
+ * changes, the peer is reported as disconnected and connected again, because messages in flight may be lost. Of two
+ * instances with one name, the newer one stays connected. Messages are not interpreted here.
  */
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../few'

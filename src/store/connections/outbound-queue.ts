@@ -1,8 +1,10 @@
 /**
- * Frames that wait to be handed to a connection, some at a time: a long message must not fill what the connection buffers.
+ * Frames that wait to be handed to a connection, some at a time: a long message must not fill what the connection
+ * buffers.
  *
- * A connection that takes less than it is sent is reported as slow, and its peer gets joined changes meanwhile (backpressure).
- * Sync repeats what is not acknowledged in time. The repetition of a long message is dropped while the first copy is still leaving.
+ * A connection that takes less than it is sent is reported as slow, and its peer gets joined changes meanwhile
+ * (backpressure). Sync repeats what is not acknowledged in time. The repetition of a long message is dropped while the
+ * first copy is still leaving.
  */
 import type { NodeMessage } from '../../node/node-message'
 import type { Connection } from '../adapter'
@@ -23,8 +25,8 @@ const lookMs = 20
 const longBytes = 256 * 1024
 
 /**
- * A connection is slow when more than this waits to be sent, until at most half of it does. The half must not be below 64 KiB: ports
- * confirm what has arrived in steps of that size, so up to 64 KiB can look unsent for ever.
+ * A connection is slow when more than this waits to be sent, until at most half of it does. The half must not be below
+ * 64 KiB: ports confirm what has arrived in steps of that size, so up to 64 KiB can look unsent for ever.
  */
 export const slowBytes: number = 128 * 1024
 
@@ -69,7 +71,10 @@ export class OutboundQueue {
     return this.#bytes + this.connection.bufferedBytes()
   }
 
-  /** Returns true if too much waits. The longest message of several frames does not count: it may be longer than the limit. */
+  /**
+   * Returns true if too much waits. The longest message of several frames does not count: it may be longer than the
+   * limit.
+   */
   isOver(bytesMax: number): boolean {
     return this.waitingBytes() > bytesMax + this.#longest
   }

@@ -49,13 +49,17 @@ export class Peers implements LinkEvents, ShellPeers {
   readonly names: FewSet<string> = new FewSet()
   /** Disconnected peers are in the order in which they left. */
   readonly known: FewMap<string, Known> = new FewMap()
-  /** These two need this object, so `startInstance` sets them. `access` is undefined without `authorize` and `canApply`. */
+  /**
+   * These two need this object, so `startInstance` sets them. `access` is undefined without `authorize` and `canApply`.
+   */
   links!: NodeLinks
   access: Access | undefined
   /** Why a peer was refused last, or refused this store. */
   lastRefusal: string | undefined
   readonly #limits: Limits
-  /** The links of the last broadcast. Looking up a thousand of them takes longer than all else that is done for each. */
+  /**
+   * The links of the last broadcast. Looking up a thousand of them takes longer than all else that is done for each.
+   */
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
   #hasToldLong = false
@@ -68,7 +72,9 @@ export class Peers implements LinkEvents, ShellPeers {
     this.#limits = limits === undefined ? usualLimits : messageLimits(limits)
   }
 
-  /** Starts all transports. If one fails, it stops the others and rejects with that error. It may then be called again. */
+  /**
+   * Starts all transports. If one fails, it stops the others and rejects with that error. It may then be called again.
+   */
   async start(): Promise<void> {
     const { options, random, onError, page } = this.host
     const { peers = [], authorize } = options
@@ -251,7 +257,9 @@ export class Peers implements LinkEvents, ShellPeers {
     }
   }
 
-  /** Records the permissions of a connection. The node meets the peer again if the two sync other fields from now on. */
+  /**
+   * Records the permissions of a connection. The node meets the peer again if the two sync other fields from now on.
+   */
   #follow(peer: LinkedPeer, isNew: boolean): void {
     const { plan, rights } = this.host
     const { inbound } = this.shell
@@ -277,7 +285,19 @@ export class Peers implements LinkEvents, ShellPeers {
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const roundTripMs = this.links.to(name)?.roundTripMs
     const isTab = peer.label.startsWith('broadcast-channel ')
-    inbound.push({ kind: 'connected', peer: name, role, hidden: hidden.length > 0 ? hidden : undefined, denied, readers: rows?.readers, isTab, hasOutbox, isDialed, writable, roundTripMs }) // biome-ignore format: one line
+    inbound.push({
+      kind: 'connected',
+      peer: name,
+      role,
+      hidden: hidden.length > 0 ? hidden : undefined,
+      denied,
+      readers: rows?.readers,
+      isTab,
+      hasOutbox,
+      isDialed,
+      writable,
+      roundTripMs,
+    })
   }
 }
 

@@ -1,7 +1,8 @@
 /**
  * Connections whose peers are not let in yet: how many may wait, and how much they may make this side hold.
  *
- * Each has a small allowance of its own. What goes beyond it, such as long credentials, comes out of a budget that all share.
+ * Each has a small allowance of its own. What goes beyond it, such as long credentials, comes out of a budget that all
+ * share.
  */
 import { FewMap } from '../few'
 
@@ -34,7 +35,8 @@ export class Strangers {
   /**
    * Adds a peer. If too many wait, the oldest silent one is closed. Returns undefined if all have sent something.
    *
-   * @param isClient true if the peer connected to this node. It has nothing to send but its hello, since it has received nothing yet.
+   * @param isClient true if the peer connected to this node. It has nothing to send but its hello, since it has
+   * received nothing yet.
    */
   enter(close: (reason: string) => void, isClient: boolean): Stranger | undefined {
     const silent = this.#silent

@@ -1,8 +1,9 @@
 /**
- * Which connections of a store are refused, and why: for its status, for `synced`, and for the console where nobody listens.
+ * Which connections of a store are refused, and why: for its status, for `synced`, and for the console where nobody
+ * listens.
  *
- * A refused connection is tried again and again, so each reason is logged once. A connection that only ended, as when a server
- * restarts, is not refused. Changes that a server rejects are reported in the same way.
+ * A refused connection is tried again and again, so each reason is logged once. A connection that only ended, as when a
+ * server restarts, is not refused. Changes that a server rejects are reported in the same way.
  */
 
 import { explained } from '../../core/base/error'
@@ -128,7 +129,9 @@ export class Refusals {
     )
   }
 
-  /** Returns why this store reaches nobody; undefined if a connection is open that is not refused, or none was refused. */
+  /**
+   * Returns why this store reaches nobody; undefined if a connection is open that is not refused, or none was refused.
+   */
   problem(): string | undefined {
     const open = this.#open
     const refused = this.#refused

@@ -16,7 +16,8 @@ import type { Later } from './outbound-queue'
 export interface LinksOptions {
   readonly self: Hello
   /**
-   * Returns a peer's permissions, or false or a reason to refuse it. Default: accepts every peer that knows the store name.
+   * Returns a peer's permissions, or false or a reason to refuse it. Default: accepts every peer that knows the store
+   * name.
    *
    * It runs before anything except the hello is read, and must finish within `handshakeMs`.
    */

@@ -1,8 +1,8 @@
 /**
  * The writes of an instance: gathered while one is under way, one at a time, until one fails.
  *
- * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved. Left out:
- * the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
+ * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved.
+ * Left out: the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
  */
 import { isReliedOn } from '../../node/members'
 import type { RecordChange, StorageSession } from '../adapter'
@@ -172,8 +172,9 @@ export const isUrgent = (key: string): boolean =>
 const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
 
 /**
- * What a node starts with. What members keep for each other is unreadable when it is damaged, never absent: a storage tells of no write that
- * was not done, so it was acknowledged, and who has forgotten that must not answer as if there had been nothing.
+ * What a node starts with. What members keep for each other is unreadable when it is damaged, never absent: a storage
+ * tells of no write that was not done, so it was acknowledged, and who has forgotten that must not answer as if there
+ * had been nothing.
  */
 export function recordsOf(
   session: StorageSession | undefined,

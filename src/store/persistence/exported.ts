@@ -1,12 +1,12 @@
 /**
  * Exports all eventual and causal data as bytes, and imports them.
  *
- * Format: `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and the causal data
- * follow, each in a frame with a checksum. A store that cannot read some fields writes version 2. That version also has the length
- * of the second part, and the list of those fields after it. A part may be in the named form (`types/named-fields.ts`).
- * Version 3 is written after a rejection, or while changes wait for a server. It wraps an export of confirmed state: `MX`, 3, the length of
- * that export, the export, and a frame with the void dots and the pending entries of each class.
- * Strong data is excluded, because only a majority knows its current value.
+ * Format: `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and the
+ * causal data follow, each in a frame with a checksum. A store that cannot read some fields writes version 2. That
+ * version also has the length of the second part, and the list of those fields after it. A part may be in the named
+ * form (`types/named-fields.ts`). Version 3 is written after a rejection, or while changes wait for a server. It wraps
+ * an export of confirmed state: `MX`, 3, the length of that export, the export, and a frame with the void dots and the
+ * pending entries of each class. Strong data is excluded, because only a majority knows its current value.
  */
 
 import { joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -120,8 +120,8 @@ function split(bytes: Uint8Array, versionMax: number): readonly [Uint8Array, Uin
 }
 
 /**
- * Joins exported bytes, or makes what only they hold anew. Throws before anything is changed: `DecodeError` for what is no export,
- * another error for a fork, and for fields that this store can only read.
+ * Joins exported bytes, or makes what only they hold anew. Throws before anything is changed: `DecodeError` for what is
+ * no export, another error for a fork, and for fields that this store can only read.
  */
 export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' | 'offer'): void {
   context.assertOpen()

@@ -1,9 +1,9 @@
 /**
- * The room that a store's data belongs to. A room's own store has it from the start, and any other store adopts the first
- * room that a peer announces. It never changes after that, and the storage keeps it.
+ * The room that a store's data belongs to. A room's own store has it from the start, and any other store adopts the
+ * first room that a peer announces. It never changes after that, and the storage keeps it.
  *
- * Only the name counts, so a server can move, lose its disk or be restored from a backup. Once a room has been deleted, its name has a
- * random generation, as in `board~~k3x9`. So its earlier clients belong to another room.
+ * Only the name counts, so a server can move, lose its disk or be restored from a backup. Once a room has been deleted,
+ * its name has a random generation, as in `board~~k3x9`. So its earlier clients belong to another room.
  */
 import { explained, show } from '../../core/base/error'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../adapter'
@@ -26,7 +26,10 @@ export const generationMark = '~~'
 /** Returns the name of a room without its generation. */
 export const roomNameIn = (room: string): string => room.split(generationMark)[0] as string
 
-/** The room of data that release 0.1 has saved. That release could not delete rooms, so this stands for any room without a generation. */
+/**
+ * The room of data that release 0.1 has saved. That release could not delete rooms, so this stands for any room without
+ * a generation.
+ */
 export const earlyRoom = '~'
 
 /** The reason for refusing a peer of another room. */

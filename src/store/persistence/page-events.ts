@@ -54,7 +54,8 @@ function follow(page: PageLike, listener: (event: PageEvent) => void): () => voi
   const listeners: { readonly [type: string]: (event: { readonly persisted?: boolean }) => void } = {
     ...network,
     focus: () => listener('focus'),
-    // Browsers hide a visible page right after this. Applications save drafts when it is hidden, which must still be sent.
+    // Browsers hide a visible page right after this. Applications save drafts when it is hidden, which must still be
+    // sent.
     pagehide() {
       isLeaving = true
       if (isHidden()) leave()

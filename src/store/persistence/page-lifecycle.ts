@@ -1,9 +1,10 @@
 /**
  * A store in a page that is closed, left, and perhaps restored from the back/forward cache.
  *
- * When the page goes, the store says goodbye, sends and saves what is pending, and closes its connections and its storage: browsers
- * keep no page for its return that holds a WebSocket, a channel, a lock or a database, and another tab can take the storage. When the
- * page is restored, the store opens all that again. Left out: workers, which are not told that their page goes.
+ * When the page goes, the store says goodbye, sends and saves what is pending, and closes its connections and its
+ * storage: browsers keep no page for its return that holds a WebSocket, a channel, a lock or a database, and another
+ * tab can take the storage. When the page is restored, the store opens all that again. Left out: workers, which are not
+ * told that their page goes.
  */
 
 import type { NodeRequest } from '../../node/node-event'
@@ -52,7 +53,8 @@ export function followPage(page: PageEvents, host: PageHost): () => void {
       host.enqueue(letGo)
     }
     if (isLeaving || (event === 'freeze' && isAway)) {
-      // Perhaps nothing runs after this event: what is not written would be lost, and a lock would stay with a page that may return.
+      // Perhaps nothing runs after this event: what is not written would be lost, and a lock would stay with a page
+      // that may return.
       host.stopWaiting()
       instance?.disk.closeNow(() => instance.shell.write())
     } else if (event === 'show' && isAway) {

@@ -23,7 +23,10 @@ export interface PendingChange {
   readonly operation: OperationId
   /** The fields that it changes. */
   readonly fields: readonly string[]
-  /** The time at which it was made, in milliseconds since 1970. It is later if a peer with a fast clock has written before. */
+  /**
+   * The time at which it was made, in milliseconds since 1970. It is later if a peer with a fast clock has written
+   * before.
+   */
   readonly timeMs: number
 }
 

@@ -64,8 +64,9 @@ export function report(source: ReportSource): Report {
 }
 
 /**
- * The first word of a peer makes a new status; after that one is worth it only now and then. Measured from what was said last, not in fixed
- * steps: two clocks are never read at the same moment, and a peer heard at the edge of a step would be another with each look.
+ * The first word of a peer makes a new status; after that one is worth it only now and then. Measured from what was
+ * said last, not in fixed steps: two clocks are never read at the same moment, and a peer heard at the edge of a step
+ * would be another with each look.
  */
 function coarse(heardMs: number, saidMs: number | undefined): number {
   return saidMs !== undefined && Math.abs(heardMs - saidMs) < 10_000 ? saidMs : heardMs

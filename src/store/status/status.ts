@@ -28,7 +28,10 @@ export interface StoreStatus {
   readonly peers: { readonly [name: string]: PeerStatus }
   /** The reason for each currently refused connection, keyed by a label such as `websocket wss://example.com`. */
   readonly refused: { readonly [connection: string]: string }
-  /** True if the server refused this store with `retry: false`. It stays offline until you call the transport's `reconnect()`. */
+  /**
+   * True if the server refused this store with `retry: false`. It stays offline until you call the transport's
+   * `reconnect()`.
+   */
   readonly isRefusedForGood: boolean
   /** The `user` that the server's `authorize` returned for this store, if any. */
   readonly user: unknown
@@ -42,7 +45,10 @@ export interface StoreStatus {
   readonly engines: EnginesStatus
   /** The records that were damaged when the store opened. Peers restore their content if they have it. */
   readonly damaged: readonly string[]
-  /** The records that only a newer release of Meldkit can read. They stay on disk, and their fields report `needsUpgrade`. */
+  /**
+   * The records that only a newer release of Meldkit can read. They stay on disk, and their fields report
+   * `needsUpgrade`.
+   */
   readonly kept: readonly string[]
 }
 
@@ -97,7 +103,8 @@ export interface PeerStatus {
   /** The number of the peer's writes that are known to be missing locally. */
   readonly ahead: number
   /**
-   * The time of the peer's last message in milliseconds since 1970, accurate to ten seconds. Undefined if there was none.
+   * The time of the peer's last message in milliseconds since 1970, accurate to ten seconds. Undefined if there was
+   * none.
    *
    * An idle peer is pinged after 15 to 50 seconds (`keepAliveMs`).
    */
@@ -110,9 +117,15 @@ export interface PeerStatus {
 export interface FieldStatus {
   /** True if the current value would survive a crash. */
   readonly isSaved: boolean
-  /** True if the server has the current value, and no changes are known to be missing locally. Without a server, any peer counts. */
+  /**
+   * True if the server has the current value, and no changes are known to be missing locally. Without a server, any
+   * peer counts.
+   */
   readonly isSynced: boolean
-  /** True if changes with this field's guarantee need a newer program, because of a peer's custom type or a format on disk. */
+  /**
+   * True if changes with this field's guarantee need a newer program, because of a peer's custom type or a format on
+   * disk.
+   */
   readonly needsUpgrade: boolean
 }
 

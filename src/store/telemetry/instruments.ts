@@ -1,8 +1,10 @@
 /**
- * The instruments of OpenTelemetry that stores write to, with their names and units; the documentation prints this table.
+ * The instruments of OpenTelemetry that stores write to, with their names and units; the documentation prints this
+ * table.
  *
- * What OpenTelemetry has a name for is called so (`db.*`, `network.io.direction`, `error.type`); all else begins with `meldkit.`. Engine
- * calls have a histogram of their own and not `db.client.operation.duration`, which clients of databases write themselves.
+ * What OpenTelemetry has a name for is called so (`db.*`, `network.io.direction`, `error.type`); all else begins with
+ * `meldkit.`. Engine calls have a histogram of their own and not `db.client.operation.duration`, which clients of
+ * databases write themselves.
  */
 import type { Meter } from '@opentelemetry/api'
 

@@ -30,8 +30,8 @@ export interface TelemetryOptions {
 /**
  * Creates an observer that reports metrics and traces to OpenTelemetry. Several stores can share it.
  *
- * It counts each read and change, and records a duration and a span for each operation and engine call. It never reports field
- * values.
+ * It counts each read and change, and records a duration and a span for each operation and engine call. It never
+ * reports field values.
  *
  * @example
  * ```ts
@@ -151,7 +151,10 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
   })
 }
 
-/** What came of it, if it was an outcome. Only what is not `ok` has a type of error; its reason may show names and values, and is not told. */
+/**
+ * What came of it, if it was an outcome. Only what is not `ok` has a type of error; its reason may show names and
+ * values, and is not told.
+ */
 function endingOf(result: unknown, span: Span): Attributes {
   const { kind } = (typeof result === 'object' && result !== null ? result : {}) as { readonly kind?: unknown }
   if (kind !== 'failed' && kind !== 'unknown') return kind === 'ok' ? { 'meldkit.outcome': 'ok' } : {}

@@ -1,10 +1,11 @@
 /**
  * A tree of spans as columns of numbers, in document order, and back; where runs hang is not written.
  *
- * A run that was inserted between two neighbours hangs on the later one of them. So the order of elements and the order in
- * which runs came about say where each hangs: the Fugue tree is the Cartesian tree of the document. Where concurrency made
- * it otherwise, an exception says so. The order of runs, `ordinals`, is a linear extension of what the tree and the
- * counters of each writer imply; by whom an element was seen is not known here, which costs a few more exceptions.
+ * A run that was inserted between two neighbours hangs on the later one of them. So the order of elements and the order
+ * in which runs came about say where each hangs: the Fugue tree is the Cartesian tree of the document. Where
+ * concurrency made it otherwise, an exception says so. The order of runs, `ordinals`, is a linear extension of what the
+ * tree and the counters of each writer imply; by whom an element was seen is not known here, which costs a few more
+ * exceptions.
  *
  * Source: Vuillemin, "A Unifying Look at Data Structures" (CACM 1980), section 3: Cartesian trees.
  */
@@ -70,8 +71,8 @@ export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: Readonly
 }
 
 /**
- * The time of each run, from 1 on: behind that of its parent element and of all that its writer wrote before. Runs are numbered by where
- * they stand, since there may be one for each of many writers. Without recursion.
+ * The time of each run, from 1 on: behind that of its parent element and of all that its writer wrote before. Runs are
+ * numbered by where they stand, since there may be one for each of many writers. Without recursion.
  */
 function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float64Array {
   const places = new Map(all.map((run, i) => [run, i]))

@@ -1,9 +1,9 @@
 /**
  * What causal stability allows a sequence to drop: history, and the tombstones that nothing can refer to any more.
  *
- * A replica that writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on one: on the
- * last of a row, or on the first, as movable lists and older programs do. So both ends of each row of tombstones stay, as does
- * whatever an element that stays hangs on. The others cannot be named again.
+ * A replica that writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on
+ * one: on the last of a row, or on the first, as movable lists and older programs do. So both ends of each row of
+ * tombstones stay, as does whatever an element that stays hangs on. The others cannot be named again.
  */
 
 import {
@@ -31,7 +31,10 @@ import { eachSpan } from './span-tree'
 import type { SequenceState } from './state'
 import { within } from './tombstones'
 
-/** The state without what the stable dots let go, but for the elements `needed`; the same reference when nothing goes. O(n). */
+/**
+ * The state without what the stable dots let go, but for the elements `needed`; the same reference when nothing goes.
+ * O(n).
+ */
 export function compactSequence<C extends Content>(
   state: SequenceState<C>,
   horizon: Horizon,

@@ -48,7 +48,8 @@ export const valueContent: ContentKind<readonly unknown[]> = {
   },
 }
 
-// What is joined within elements, for lists whose elements hold replicated data; texts and lists of values have no such rules.
+// What is joined within elements, for lists whose elements hold replicated data; texts and lists of values have no such
+// rules.
 
 /** Collects patches while two versions are walked side by side. */
 export interface PatchCollector<C> {

@@ -14,7 +14,8 @@ import type { SequenceState } from './state'
 /**
  * A stable position in a text or list, as plain JSON. It moves with its element when the text is edited.
  *
- * The position is on one `side` of the element whose id is `dot`. With a null `dot`, `after` is the start and `before` is the end.
+ * The position is on one `side` of the element whose id is `dot`. With a null `dot`, `after` is the start and `before`
+ * is the end.
  *
  * @see docs/cursors.md
  */
@@ -31,8 +32,8 @@ export function cursorOf<C extends Content>(state: SequenceState<C>, index: numb
 }
 
 /**
- * The index at which a cursor stands now; where its element was deleted, that of the gap. Undefined when the state does not
- * have the element: it has not arrived, or a compaction dropped it. O(log n).
+ * The index at which a cursor stands now; where its element was deleted, that of the gap. Undefined when the state does
+ * not have the element: it has not arrived, or a compaction dropped it. O(log n).
  */
 export function indexOf<C extends Content>(state: SequenceState<C>, { side, dot: text }: Cursor): number | undefined {
   if (text === null) return side === 'after' ? 0 : state.root.visible

@@ -1,8 +1,9 @@
 /**
  * A long sequence in parts, each of a bounded number of elements: joined in any order they are the sequence again.
  *
- * A part is a delta like that of an edit, so every release can read it. Elements come by writer and counter, not in document order: what hangs
- * on an element of another writer waits for it. Left out: elements that hold replicated data.
+ * A part is a delta like that of an edit, so every release can read it. Elements come by writer and counter, not in
+ * document order: what hangs on an element of another writer waits for it. Left out: elements that hold replicated
+ * data.
  */
 
 import { addRange, type CausalContext, emptyContext, joinContexts } from '../../clocks/causal-context'
@@ -61,7 +62,9 @@ function cutting(each: number): Cutting {
   }
 }
 
-/** The part that begins at a place, of about `most` elements and deletions, and the place behind it. O(part · log n). */
+/**
+ * The part that begins at a place, of about `most` elements and deletions, and the place behind it. O(part · log n).
+ */
 function nextPart<C extends Content>(
   state: SequenceState<C>,
   from: Place,

@@ -1,9 +1,9 @@
 /**
  * The deletions of one writer, by their dots: the history that time travel and exact deltas read.
  *
- * A deletion takes one dot and names a range of one writer's elements. Deletions of single elements by consecutive dots,
- * as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands apart and is
- * replaced when it grows; earlier entries stand in a tree that versions share.
+ * A deletion takes one dot and names a range of one writer's elements. Deletions of single elements by consecutive
+ * dots, as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands
+ * apart and is replaced when it grows; earlier entries stand in a tree that versions share.
  */
 
 import type { Runs } from '../../clocks/causal-context'
@@ -20,8 +20,8 @@ import {
 } from '../../core/collections/sorted'
 
 /**
- * The deletions made by the dots `counter … counter + dots - 1`. Either one dot deletes a range of `length` elements, or each dot
- * deletes one element: upwards from `from` (`step` 1), or downwards from `from + length - 1` (`step` -1).
+ * The deletions made by the dots `counter … counter + dots - 1`. Either one dot deletes a range of `length` elements,
+ * or each dot deletes one element: upwards from `from` (`step` 1), or downwards from `from + length - 1` (`step` -1).
  */
 export interface Deletion {
   readonly counter: number
@@ -174,7 +174,8 @@ export function addDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
 
 function withMissing(log: DeleteLog, deletion: Deletion): DeleteLog {
   const { counter, dots } = deletion
-  // A neighbour may become part of the new entry. If it loses only its first element, the entry after it may change too.
+  // A neighbour may become part of the new entry. If it loses only its first element, the entry after it may change
+  // too.
   const entries = deletionsOf(log, reaching(counter - 1, counter - 1))
   append(entries, deletion)
   let end = counter + dots
@@ -191,7 +192,9 @@ function withMissing(log: DeleteLog, deletion: Deletion): DeleteLog {
   return { closed: replaceItems(log.closed, select, entries), last }
 }
 
-/** The log of deletions that ascend, in its one canonical form: entries as long as they can be, from the first dot on. */
+/**
+ * The log of deletions that ascend, in its one canonical form: entries as long as they can be, from the first dot on.
+ */
 export function deleteLogOf(deletions: readonly Deletion[]): DeleteLog {
   if (deletions.length === 1) return { closed: none.closed, last: deletions[0] as Deletion }
   const entries: Deletion[] = []
@@ -205,7 +208,9 @@ function logOf(entries: Deletion[]): DeleteLog {
   return { closed: entries.length === 0 ? none.closed : replaceItems(none.closed, atEnd, entries), last }
 }
 
-/** An entry that goes on where another ends belongs to that one: the whole, or, in another direction, its first element. */
+/**
+ * An entry that goes on where another ends belongs to that one: the whole, or, in another direction, its first element.
+ */
 export function append(entries: Deletion[], deletion: Deletion): void {
   const last = entries.length === 0 ? undefined : entries[entries.length - 1]
   const { counter, dots, from, length, step } = deletion

@@ -1,8 +1,8 @@
 /**
  * The deletions of one writer as columns of numbers, and back.
  *
- * The dots of a writer are insertions or deletions, so where the insertions are known, deletions fill the gaps between them: only
- * dots that are neither, those of other parts of a datum, are told, as skipped.
+ * The dots of a writer are insertions or deletions, so where the insertions are known, deletions fill the gaps between
+ * them: only dots that are neither, those of other parts of a datum, are told, as skipped.
  */
 
 import type { Runs } from '../../clocks/causal-context'
@@ -115,7 +115,10 @@ function areMaximal(deletions: readonly Deletion[], log: DeleteLog): boolean {
   return deletionsOf(log).every((entry, i) => entry.dots === deletions[i]?.dots)
 }
 
-/** Returns all columns, one after the other. Few entries are stored like that; an empty list says that each column follows. */
+/**
+ * Returns all columns, one after the other. Few entries are stored like that; an empty list says that each column
+ * follows.
+ */
 function readColumns(reader: Reader, width: number): readonly number[] {
   let all = reader.numbers(packer)
   let count = all.length / width

@@ -1,8 +1,9 @@
 /**
  * Finds the deletions of some elements in the logs of all writers.
  *
- * A part of the logs is skipped by its summary: the set of the elements that it deletes. Parts that are still being edited would need a
- * new summary for each version. So a part gets one only after a number of searches in proportion to its size.
+ * A part of the logs is skipped by its summary: the set of the elements that it deletes. Parts that are still being
+ * edited would need a new summary for each version. So a part gets one only after a number of searches in proportion to
+ * its size.
  */
 import { type CausalContext, contextOfDots, runReaching } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'

@@ -1,8 +1,8 @@
 /**
  * Drops elements that a compaction names: out of the tree, out of what waits, and, unseen, ahead of their arrival.
  *
- * Whoever compacts says that nothing can hang on them any more. If that is not true, what hangs on them waits for a parent
- * that never comes, on every replica alike.
+ * Whoever compacts says that nothing can hang on them any more. If that is not true, what hangs on them waits for a
+ * parent that never comes, on every replica alike.
  */
 
 import {

@@ -1,8 +1,8 @@
 /**
  * The transient builder of a sequence: local edits by index, and what every change of elements rests on.
  *
- * An editor starts from a state and gives one; in between it is the only thing that changes. With an owner's token it edits
- * the nodes that carry it in place, else it copies each path. Indices count elements that show.
+ * An editor starts from a state and gives one; in between it is the only thing that changes. With an owner's token it
+ * edits the nodes that carry it in place, else it copies each path. Indices count elements that show.
  */
 import type { Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -120,8 +120,8 @@ export function runsOf<C extends Content>(editor: Editor<C>, id: ReplicaId): Run
 /**
  * Inserts elements of `id`, with dots from `counter` on, so that the first gets an index. O(log n).
  *
- * They go behind the tombstones at that index, so that an undo brings deleted elements back in front of what replaced them.
- * Returns the piece that tells others the parent and the side.
+ * They go behind the tombstones at that index, so that an undo brings deleted elements back in front of what replaced
+ * them. Returns the piece that tells others the parent and the side.
  *
  * @param index at most the number of elements that show.
  */
@@ -162,8 +162,8 @@ export function insertBehind<C extends Content>(
 }
 
 /**
- * Makes the span of new elements behind the one at which the path points, in a new run or as the rest of their parent's. That
- * element is the parent unless something hangs right of it already; then the next element is.
+ * Makes the span of new elements behind the one at which the path points, in a new run or as the rest of their
+ * parent's. That element is the parent unless something hangs right of it already; then the next element is.
  */
 export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, counter: number, content: C): Span<C> {
   const span = spanAt(path)
@@ -206,7 +206,10 @@ export function addNewRun<C extends Content>(editor: Editor<C>, run: Run): void 
   editor.runs = addRun(editor.runs, run)
 }
 
-/** Puts a span in the place of the elements `from … to - 1` of the span at the path. It merges with neighbours that it continues. */
+/**
+ * Puts a span in the place of the elements `from … to - 1` of the span at the path. It merges with neighbours that it
+ * continues.
+ */
 export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: number, to: number = from): void {
   const { spans } = path.nodes[path.depth] as Node<C>
   let start = path.at[path.depth] as number
@@ -229,8 +232,8 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: 
 }
 
 /**
- * Deletes `count` elements from an index on; each range of one run takes the next dot of `id`, which `dots` gives. Gives
- * the deletions.
+ * Deletes `count` elements from an index on; each range of one run takes the next dot of `id`, which `dots` gives.
+ * Gives the deletions.
  */
 export function deleteAt<C extends Content>(
   editor: Editor<C>,
@@ -274,7 +277,9 @@ export function markDeleted<C extends Content>(path: Path<C>, from: number, leng
   replacePart(path, from, length, false, keeps && content !== null ? (content.slice(from, from + length) as C) : null)
 }
 
-/** Sets whether elements of the span at the path show and what they hold. They merge with neighbours where they go on. */
+/**
+ * Sets whether elements of the span at the path show and what they hold. They merge with neighbours where they go on.
+ */
 export function replacePart<C extends Content>(
   path: Path<C>,
   from: number,

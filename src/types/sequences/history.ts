@@ -99,7 +99,10 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
   )
 }
 
-/** A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes over its range. */
+/**
+ * A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes
+ * over its range.
+ */
 function withLastingHolder<C>(revival: Revival<C>): Revival<C> {
   const holder = holderOf(revival)
   if (!holder?.last) return revival

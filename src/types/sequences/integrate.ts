@@ -1,8 +1,10 @@
 /**
- * Places pieces that came from elsewhere: finds by element where a piece belongs, whatever was inserted around it since.
+ * Places pieces that came from elsewhere: finds by element where a piece belongs, whatever was inserted around it
+ * since.
  *
  * There is no scan and no conflict to resolve: an element's address in the Fugue tree says where it stands. One search
- * finds the place; that the parent is there is seen from the neighbours, since what hangs on an element stands beside it.
+ * finds the place; that the parent is there is seen from the neighbours, since what hangs on an element stands beside
+ * it.
  */
 import { addNewRun, type Editor, putSpan, runsOf } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
@@ -59,14 +61,17 @@ function spanOf<C extends Content>(run: Run, offset: number, { length, content }
   return makeSpan(run, offset, length, content !== null, content)
 }
 
-/** Places what is new of a piece that begins at element `offset` of a run; false when the element before it is missing. */
+/**
+ * Places what is new of a piece that begins at element `offset` of a run; false when the element before it is missing.
+ */
 function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: number, piece: Piece<C>): boolean {
   const { path } = editor
   if (offset + piece.length > runLengthMax) return false
   let skip = 0
   let cut = 0
   for (;;) {
-    // The last span that begins at the first new element or before it: it holds it, ends before it, or is of another run.
+    // The last span that begins at the first new element or before it: it holds it, ends before it, or is of another
+    // run.
     const isThere = seekBefore(path, run, offset + skip, 1)
     const span = spanAt(path)
     if (isThere && span.run === run && span.offset + span.length > offset + skip) {
@@ -101,7 +106,9 @@ export function cutOf<C>(span: Span<C>, run: Run, offset: number): number {
   return low
 }
 
-/** Whether a parent is placed, seen from the place of a child: then a neighbour is the parent, or hangs on it as well. */
+/**
+ * Whether a parent is placed, seen from the place of a child: then a neighbour is the parent, or hangs on it as well.
+ */
 function hasParent<C extends Content>(path: Path<C>, cut: number, parent: Run, offset: number, side: 0 | 1): boolean {
   const span = spanAt(path)
   if (side === right) return cut > 0 && hangsOn(parent, offset, right, span.run, span.offset + cut - 1)

@@ -1,9 +1,9 @@
 /**
  * The join of two sequences: what either side has is there, what either side has deleted does not show.
  *
- * Most often one side is a delta of pending parts, which are placed one by one. Two trees are walked side by side, and what
- * only the second has is placed in the first. Facts are only added, so elements need no causal join; only what a compaction
- * has dropped is known by its absence.
+ * Most often one side is a delta of pending parts, which are placed one by one. Two trees are walked side by side, and
+ * what only the second has is placed in the first. Facts are only added, so elements need no causal join; only what a
+ * compaction has dropped is known by its absence.
  */
 
 import {
@@ -96,7 +96,10 @@ function joinElements<C extends Content>(
   return finish(editor)
 }
 
-/** Takes over the deletions and the pending parts of the second, and places what can be placed. `placed` is new in the tree. */
+/**
+ * Takes over the deletions and the pending parts of the second, and places what can be placed. `placed` is new in the
+ * tree.
+ */
 export function joinParts<C extends Content>(
   editor: Editor<C>,
   b: SequenceState<C>,
@@ -120,7 +123,9 @@ export function settled<C extends Content>(parts: SequenceState<C>, rules: Eleme
   return withRevivals(finish(editor), parts.revivals)
 }
 
-/** Whether a side has seen all that the other one has, so that the other adds nothing; an empty context says nothing. */
+/**
+ * Whether a side has seen all that the other one has, so that the other adds nothing; an empty context says nothing.
+ */
 function isWithin(inner: Seen, outer: Seen): boolean {
   if (countReplicas(inner) === 0 || countReplicas(outer) === 0 || inner.names === true || outer.names === true)
     return false
@@ -219,7 +224,10 @@ function missingParents<C extends Content>(
   return fresh.some(span => unseenParts(span, skipped).some(part => hasParentIn(part, skipped))) ? skipped : undefined
 }
 
-/** The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their parent. */
+/**
+ * The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their
+ * parent.
+ */
 function settledDots<C extends Content>(seen: CausalContext, { pending }: SequenceState<C>): CausalContext {
   return subtractContexts(seen, dotsOfPieces(pending.pieces))
 }
@@ -316,7 +324,8 @@ function joinPending<C extends Content>(
     dropElements(editor, drops, seenByA, seenByB, rules)
 }
 
-// What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped it.
+// What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped
+// it.
 
 /** Whether a side's absence may mean that a compaction dropped an element. */
 function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
@@ -330,8 +339,8 @@ function seenDots<C>(spans: readonly Span<C>[], seen: CausalContext): CausalCont
 }
 
 /**
- * Forgets what is known of elements that a compaction has dropped, once a side has seen them: then their absence says it.
- * Gives the pending parts from the start back where nothing else has come of it.
+ * Forgets what is known of elements that a compaction has dropped, once a side has seen them: then their absence says
+ * it. Gives the pending parts from the start back where nothing else has come of it.
  */
 function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>, seenByA: Seen, seenByB: Seen): void {
   const { start } = editor

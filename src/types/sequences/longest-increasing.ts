@@ -1,14 +1,15 @@
 /**
  * The longest increasing subsequence: of what stands in another order than before, the most that can stay where it is.
  *
- * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Of equal numbers,
- * at most one is kept.
+ * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Of equal
+ * numbers, at most one is kept.
  */
 import { countLeading } from '../../core/collections/search'
 
 /** Which of the numbers, by their places, make a longest increasing subsequence. O(n log n). */
 export function longestIncreasing(numbers: readonly number[]): ReadonlySet<number> {
-  // The place of the smallest number that ends a subsequence of each length, and what comes before each number in its own.
+  // The place of the smallest number that ends a subsequence of each length, and what comes before each number in its
+  // own.
   const ends: number[] = []
   const before: number[] = []
   numbers.forEach((number, place) => {

@@ -1,8 +1,8 @@
 /**
  * The shortest edit script between two sequences, as long as it is short: what changed, for plain next values.
  *
- * Common ends are cut off first. Of the middle the greedy algorithm finds fewest insertions and deletions, up to a bound;
- * beyond it the whole middle counts as replaced, so the cost stays linear in the length times the bound.
+ * Common ends are cut off first. Of the middle the greedy algorithm finds fewest insertions and deletions, up to a
+ * bound; beyond it the whole middle counts as replaced, so the cost stays linear in the length times the bound.
  *
  * Source: Myers, "An O(ND) Difference Algorithm and Its Variations" (Algorithmica 1986), section 4.
  */
@@ -15,7 +15,10 @@ export interface Replacement {
   readonly to: number
 }
 
-/** The replacements that lead from one sequence to another, ascending. It looks for at most `editsMax` insertions and deletions. */
+/**
+ * The replacements that lead from one sequence to another, ascending. It looks for at most `editsMax` insertions and
+ * deletions.
+ */
 export function replacements(
   oldLength: number,
   newLength: number,

@@ -22,8 +22,8 @@ export function withPending<C extends Content>(editor: Editor<C>, parts: Partial
 }
 
 /**
- * Returns true if pieces or deletions wait for elements. A forged one may wait for dots of the local writer, so a local insertion
- * must then go through the join, or the state could not be read back.
+ * Returns true if pieces or deletions wait for elements. A forged one may wait for dots of the local writer, so a local
+ * insertion must then go through the join, or the state could not be read back.
  */
 export function isWaiting<C extends Content>({ pending: { pieces, gone } }: SequenceState<C>): boolean {
   return pieces.length > 0 || (gone !== null && gone.ids.length > 0)
@@ -150,7 +150,9 @@ export function continuesPiece(before: Piece<unknown>, next: Piece<unknown>): bo
   )
 }
 
-/** Places the pending pieces that waited for the `placed` elements, and those that waited for them. O(log n) for each. */
+/**
+ * Places the pending pieces that waited for the `placed` elements, and those that waited for them. O(log n) for each.
+ */
 export function placePending<C extends Content>(
   editor: Editor<C>,
   placed: Elements[],

@@ -1,6 +1,6 @@
 /**
- * The canonical form of revivals: their ranges, each with its revocations unless they are those of the range before, and then all
- * their content in one piece.
+ * The canonical form of revivals: their ranges, each with its revocations unless they are those of the range before,
+ * and then all their content in one piece.
  */
 import { compareDots, counterMax, type Dot } from '../../clocks/dot'
 import type { Reader, Writer } from '../../codec/format'

@@ -1,8 +1,8 @@
 /**
  * Revivals: the records with which an undo restores deleted elements under their original ids.
  *
- * They map ranges of elements to sets of revocations, and are joined element by element. `revive.ts` applies them to the tree.
- * docs/internals/sequence.md explains the rules.
+ * They map ranges of elements to sets of revocations, and are joined element by element. `revive.ts` applies them to
+ * the tree. docs/internals/sequence.md explains the rules.
  */
 
 import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
@@ -15,7 +15,10 @@ import { type Content, concatenated } from './span'
 
 /** The record of one undo for an element. Its dot is the dot of the undo. */
 export interface Revocation<C> extends Dot {
-  /** The writer whose deletions `first … last` are revoked. Both counters are 0 for the removal of a key, which has no dot. */
+  /**
+   * The writer whose deletions `first … last` are revoked. Both counters are 0 for the removal of a key, which has no
+   * dot.
+   */
   readonly by: ReplicaId
   readonly first: number
   readonly last: number
@@ -44,12 +47,17 @@ export type Revivals<C> = readonly Revival<C>[]
 /** Joins two states of one child. */
 export type JoinChild<C> = (a: C, b: C) => C
 
-/** Returns true if a deletion is revoked. A writer deletes an element again only after its earlier deletion was revoked. */
+/**
+ * Returns true if a deletion is revoked. A writer deletes an element again only after its earlier deletion was revoked.
+ */
 export function isRevoked({ revocations }: Revival<unknown>, { id, counter }: Dot): boolean {
   return revocations.findLast(({ by, last }) => by === id && counter <= last) !== undefined
 }
 
-/** Returns true if a revoked deletion is in no log. Such deletions cannot be told apart, so all of them count as revoked. */
+/**
+ * Returns true if a revoked deletion is in no log. Such deletions cannot be told apart, so all of them count as
+ * revoked.
+ */
 export function revokesForgotten(revocations: readonly Revocation<unknown>[], floor: VersionVector): boolean {
   return revocations.some(({ by, first }) => first <= (getOf(floor, by) ?? 0))
 }
@@ -144,7 +152,10 @@ export function unsharedRevivals<C>(revivals: Revivals<C>, others: Revivals<C>):
       })
 }
 
-/** The join, canonical for a floor; `a` itself if `b` adds nothing. Looks only at the part of `a` between the ends of `b`. */
+/**
+ * The join, canonical for a floor; `a` itself if `b` adds nothing. Looks only at the part of `a` between the ends of
+ * `b`.
+ */
 export function joinRevivals<C extends Content>(
   a: Revivals<C>,
   b: Revivals<C>,

@@ -1,8 +1,9 @@
 /**
  * Applies revivals to the tree.
  *
- * All other code treats a deletion as final. After it has run, the revived elements that it touched are decided again: one shows
- * if a revocation is not ended and no deletion stands against it. A sequence without revivals never gets here.
+ * All other code treats a deletion as final. After it has run, the revived elements that it touched are decided again:
+ * one shows if a revocation is not ended and no deletion stands against it. A sequence without revivals never gets
+ * here.
  */
 import {
   type CausalContext,
@@ -40,7 +41,10 @@ import { emptyState, type SequenceState, settledState } from './state'
 import { collectSpan, dotsOfPieces, eachPart, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
-/** Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they delete. */
+/**
+ * Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they
+ * delete.
+ */
 export function eachStanding<C extends Content>(
   { writerLogs, revivals }: SequenceState<C>,
   elements: CausalContext,
@@ -167,8 +171,8 @@ export function differingElements<C extends Content>(a: SequenceState<C>, b: Seq
 }
 
 /**
- * Finishes `next`, which is `state` with a raised floor. It ends the revocations of `others`, and of the elements that only a
- * forgotten deletion keeps hidden. They would show otherwise.
+ * Finishes `next`, which is `state` with a raised floor. It ends the revocations of `others`, and of the elements that
+ * only a forgotten deletion keeps hidden. They would show otherwise.
  */
 export function reviveAboveFloor<C extends Content>(
   state: SequenceState<C>,
@@ -194,7 +198,10 @@ export function reviveAboveFloor<C extends Content>(
   return withRevivals(next, joinRevivals(revivals, endings, next.floor))
 }
 
-/** The facts that delete, without dots, the revived elements that show or are not placed. Those that are hidden stay as they are. */
+/**
+ * The facts that delete, without dots, the revived elements that show or are not placed. Those that are hidden stay as
+ * they are.
+ */
 export function clearedRevivals<C extends Content>(state: SequenceState<C>): Revivals<C> {
   const endings: Revival<C>[] = []
   const editor = edit(state, null)

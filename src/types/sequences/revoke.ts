@@ -75,7 +75,9 @@ export function revoke<C extends Content>(
   for (const [element, held] of copies) children?.brought(element, held)
 }
 
-/** Visits, ascending by dot, the parts of `before` that are tombstones of one kind in `state`, with one revival or none. */
+/**
+ * Visits, ascending by dot, the parts of `before` that are tombstones of one kind in `state`, with one revival or none.
+ */
 function eachTombstone<C extends Content>(
   before: SequenceState<C>,
   state: SequenceState<C>,
@@ -97,7 +99,10 @@ function eachTombstone<C extends Content>(
   )
 }
 
-/** Returns a function that is asked for ascending elements: which deletions stand against one, and up to where that holds. */
+/**
+ * Returns a function that is asked for ascending elements: which deletions stand against one, and up to where that
+ * holds.
+ */
 function obstacleSweep<C extends Content>(
   states: readonly SequenceState<C>[],
   elements: CausalContext,

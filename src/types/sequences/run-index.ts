@@ -1,9 +1,9 @@
 /**
  * The runs of one writer, ascending by counter. This index finds the run of an element from its dot.
  *
- * It is a list of chunks, and all versions share the last chunk. Each version reads only up to its own length, so appending a run is
- * O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run lengths are kept in the span tree,
- * not here.
+ * It is a list of chunks, and all versions share the last chunk. Each version reads only up to its own length, so
+ * appending a run is O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run
+ * lengths are kept in the span tree, not here.
  */
 import { countLeading } from '../../core/collections/search'
 import type { Run } from './run'
@@ -68,7 +68,8 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
   if (last === undefined) return { full, tail: [run], length: 1 }
   if (last.start < run.start) {
     if (length === chunkSize) return { full: [...full, tail], tail: [run], length: 1 }
-    // A short chunk is copied, since `push` reserves room for 16 more. So is one that another version has extended or frozen.
+    // A short chunk is copied, since `push` reserves room for 16 more. So is one that another version has extended or
+    // frozen.
     if (length < copiedMax || tail.length > length || Object.isFrozen(tail))
       return { full, tail: tail.toSpliced(length, Infinity, run), length: length + 1 }
     return { full, tail, length: (tail as Run[]).push(run) }

@@ -1,13 +1,13 @@
 /**
  * The Fugue tree, with one node for each run. It defines the order of elements.
  *
- * A run is a maximal chain of one writer's elements with consecutive counters, each the right child of the one before. Its position
- * in the tree never changes, so all versions of a sequence share one object for each run. Order needs no index: it follows from the
- * lowest common ancestor, found in O(log depth) steps with skew-binary jump pointers. A state has exactly one object for each run.
- * Do not compare runs of states that do not share their ancestors.
+ * A run is a maximal chain of one writer's elements with consecutive counters, each the right child of the one before.
+ * Its position in the tree never changes, so all versions of a sequence share one object for each run. Order needs no
+ * index: it follows from the lowest common ancestor, found in O(log depth) steps with skew-binary jump pointers. A
+ * state has exactly one object for each run. Do not compare runs of states that do not share their ancestors.
  *
- * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest id first.
- * Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
+ * Sources: Weidner & Kleppmann, "The Art of the Fugue" (IEEE TPDS 36(11), 2025), section 4: the tree, its order, lowest
+ * id first. Myers, "An applicative random-access stack" (IPL 1983): jump pointers.
  */
 
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -36,7 +36,9 @@ export interface Run {
 /** Offsets in a run stay below this; slots are then small integers. */
 export const runLengthMax = 0x7ffffff
 
-/** What hangs on an element behind the rest of its chain has slots from here down: the later element, the earlier slot. */
+/**
+ * What hangs on an element behind the rest of its chain has slots from here down: the later element, the earlier slot.
+ */
 const behindChain = 0x3fffffff
 
 /** The allocator, unseen outside: see `champ.ts` for why it is no literal. */
@@ -80,9 +82,9 @@ export function makeRun(id: ReplicaId, start: number, parent: Run, parentOffset:
 }
 
 /**
- * The order of what hangs on one run, as numbers: element `k` itself is `3k + 1`. A left child of it is `3k`. A right child
- * with a dot below that of the next element of the chain is `3k + 2`, one with a dot above it comes behind the rest of the
- * chain, and there the one on the later element first.
+ * The order of what hangs on one run, as numbers: element `k` itself is `3k + 1`. A left child of it is `3k`. A right
+ * child with a dot below that of the next element of the chain is `3k + 2`, one with a dot above it comes behind the
+ * rest of the chain, and there the one on the later element first.
  */
 function slotOf(parent: Run, offset: number, side: Side, id: ReplicaId, start: number): number {
   if (side === left) return 3 * offset
@@ -91,7 +93,9 @@ function slotOf(parent: Run, offset: number, side: Side, id: ReplicaId, start: n
   return isBefore ? 3 * offset + 2 : behindChain - offset
 }
 
-/** Negative, zero or positive as element `i` of `x` comes before, is, or comes after element `j` of `y`. O(log depth). */
+/**
+ * Negative, zero or positive as element `i` of `x` comes before, is, or comes after element `j` of `y`. O(log depth).
+ */
 export function comparePositions(x: Run, i: number, y: Run, j: number): number {
   if (x === y) return i - j
   let a = x
@@ -136,6 +140,7 @@ export function hangsOn(x: Run, i: number, side: Side, y: Run, j: number): boole
   const branch = ancestorAt(y, x.depth + 1)
   if (branch.parent !== x) return false
   if (side === left) return branch.parentOffset === i && branch.side === left
-  // What hangs on a later element of the chain hangs on this one; what hangs left of this one does not hang right of it.
+  // What hangs on a later element of the chain hangs on this one; what hangs left of this one does not hang right of
+  // it.
   return branch.parentOffset > i || (branch.parentOffset === i && branch.side === right)
 }

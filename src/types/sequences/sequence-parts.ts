@@ -42,8 +42,8 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
 }
 
 /**
- * The delta that deletes all that shows, and all that waits to. What a removal of a whole sequence deletes is deleted without
- * dots of its own.
+ * The delta that deletes all that shows, and all that waits to. What a removal of a whole sequence deletes is deleted
+ * without dots of its own.
  */
 function clearSequence<C extends Content>(state: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
   let live: CollectedDots

@@ -1,8 +1,8 @@
 /**
  * What a reader of one version lacks of another, as a delta; and what a compaction may drop.
  *
- * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots. With `Gap.selects`
- * there is only one version, and the elements are found by their dots too.
+ * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots. With
+ * `Gap.selects` there is only one version, and the elements are found by their dots too.
  */
 
 import {
@@ -144,7 +144,8 @@ export function sequenceSince<C extends Content>(
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
   const held = selects ? revivalsAt(newer, gap.seenByOlder) : older.revivals
-  // A reader with more history than `older` lacks endings. Without them, the floor would make its deleted elements show.
+  // A reader with more history than `older` lacks endings. Without them, the floor would make its deleted elements
+  // show.
   const revivals = revivalsSince(newer, held, gap, rules, resend || isRaised)
   return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }
@@ -180,7 +181,10 @@ function revivalsSince<C extends Content>(
   return lacking
 }
 
-/** Those of some removed elements that the reader still holds, or may come to hold; `isBare` leaves out its bare tombstones. */
+/**
+ * Those of some removed elements that the reader still holds, or may come to hold; `isBare` leaves out its bare
+ * tombstones.
+ */
 function unknownTo<C extends Content>(
   older: SequenceState<C>,
   removed: CausalContext,

@@ -1,10 +1,10 @@
 /**
  * The persistent B+tree of spans: the elements of a sequence in document order, run-length encoded.
  *
- * A span is a piece of one run, either visible or deleted. Each node stores its number of visible elements and its first element. So
- * the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span copies one path, and reuses
- * the arrays of inner nodes that have the builder's token. Spans are never removed, only merged with a neighbour in the same leaf. So nodes split
- * but never join; `treeOf` rebuilds a compact tree.
+ * A span is a piece of one run, either visible or deleted. Each node stores its number of visible elements and its
+ * first element. So the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span
+ * copies one path, and reuses the arrays of inner nodes that have the builder's token. Spans are never removed, only
+ * merged with a neighbour in the same leaf. So nodes split but never join; `treeOf` rebuilds a compact tree.
  */
 
 import type { Dot } from '../../clocks/dot'
@@ -229,8 +229,8 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
 }
 
 /**
- * Points a path at the last element, tombstones included, in front of the one that shows at an index, or in front of the end.
- * Returns false if there is none. O(log n), however many tombstones there are.
+ * Points a path at the last element, tombstones included, in front of the one that shows at an index, or in front of
+ * the end. Returns false if there is none. O(log n), however many tombstones there are.
  */
 export function seekGap<C>(path: Path<C>, index: number): boolean {
   const isInside = index < path.root.visible
@@ -239,8 +239,8 @@ export function seekGap<C>(path: Path<C>, index: number): boolean {
 }
 
 /**
- * Moves a path one element back, or to the last element if it points at none. At the first element it returns false, and leaves
- * `within` at -1.
+ * Moves a path one element back, or to the last element if it points at none. At the first element it returns false,
+ * and leaves `within` at -1.
  */
 export function stepBack<C>(path: Path<C>, isInside: boolean): boolean {
   const { nodes, at, root } = path
@@ -280,8 +280,8 @@ export function seekStart<C>(path: Path<C>): void {
 }
 
 /**
- * Points a path at the last span that begins before element `offset` of `run`, or, with `bound` 1, at the element or before
- * it. False when none does; the path is then at the start. O(log n · log depth).
+ * Points a path at the last span that begins before element `offset` of `run`, or, with `bound` 1, at the element or
+ * before it. False when none does; the path is then at the start. O(log n · log depth).
  */
 export function seekBefore<C extends Content>(path: Path<C>, run: Run, offset: number, bound: 0 | 1): boolean {
   const { nodes, at } = path

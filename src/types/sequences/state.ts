@@ -1,9 +1,9 @@
 /**
  * The immutable state of a sequence: the elements in order, a log for each writer, and the pending parts.
  *
- * Placed elements are spans of a tree. A piece is pending until its parent arrives, and a deletion until its elements arrive. The
- * delta of an edit consists of pending parts only. Everything that can be placed is placed, so a state depends only on the set of
- * changes applied.
+ * Placed elements are spans of a tree. A piece is pending until its parent arrives, and a deletion until its elements
+ * arrive. The delta of an edit consists of pending parts only. Everything that can be placed is placed, so a state
+ * depends only on the set of changes applied.
  */
 
 import {
@@ -62,11 +62,16 @@ export interface Patch {
 
 /** The parts that wait for elements that have not arrived. */
 export interface Pending<C> {
-  /** The pieces again, ascending by parent. It is null until a tree needs it, and code that replaces `pieces` may reset it. */
+  /**
+   * The pieces again, ascending by parent. It is null until a tree needs it, and code that replaces `pieces` may reset
+   * it.
+   */
   readonly byParent: Sorted<Piece<C>> | null
   /** Ascending by dot. Only a piece of many values may be continued by another; `piecesOf` joins those. */
   readonly pieces: Sorted<Piece<C>>
-  /** Deleted elements that are not placed. Null if nothing is placed; they then follow from the deletions and `lost`. */
+  /**
+   * Deleted elements that are not placed. Null if nothing is placed; they then follow from the deletions and `lost`.
+   */
   readonly gone: ReplicaMap<Runs> | null
   /** The subset that was deleted without a dot, or below the floor. Its content is not kept. */
   readonly lost: ReplicaMap<Runs>

@@ -48,8 +48,8 @@ export function markRangeDeleted<C extends Content>(
 }
 
 /**
- * Goes through the elements `from … to` of a writer: `placed` is called with the path at each part that is placed in one
- * span, `absent` with the two ends of what is not.
+ * Goes through the elements `from … to` of a writer: `placed` is called with the path at each part that is placed in
+ * one span, `absent` with the two ends of what is not.
  */
 export function eachPart<C extends Content>(
   editor: Editor<C>,
@@ -128,7 +128,9 @@ export function collectSpan(
   return collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
 }
 
-/** Visits those of some elements that are in the tree, as the part of a span from `from` up to `to`. Returns the others. */
+/**
+ * Visits those of some elements that are in the tree, as the part of a span from `from` up to `to`. Returns the others.
+ */
 export function visitPlaced<C extends Content>(
   state: SequenceState<C>,
   elements: CausalContext,

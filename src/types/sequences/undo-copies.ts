@@ -1,6 +1,6 @@
 /**
- * Brings back, as copies under fresh dots, elements whose tombstones are not there: a compaction has dropped them, or the whole
- * sequence is being copied to another place.
+ * Brings back, as copies under fresh dots, elements whose tombstones are not there: a compaction has dropped them, or
+ * the whole sequence is being copied to another place.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
@@ -35,7 +35,10 @@ export function presentName<C extends Content>(state: SequenceState<C>, dot: Dot
   return isFound(editor, copy) ? copy : undefined
 }
 
-/** Copies those of some elements of `before` that are absent, each behind its nearest predecessor that is not. O(n) if any is. */
+/**
+ * Copies those of some elements of `before` that are absent, each behind its nearest predecessor that is not. O(n) if
+ * any is.
+ */
 export function copyAbsent<C extends Content>(
   scope: Scope<SequenceState<C>>,
   before: SequenceState<C>,

@@ -1,8 +1,8 @@
 /**
  * Undoes a change of a sequence: deletes what it inserted or revived, and revokes its deletions.
  *
- * Both are recorded even where another writer's deletion hides the effect, since that one may be undone later. The cost is per
- * range of elements. Elements that this sequence does not have are left to `undo-copies.ts`.
+ * Both are recorded even where another writer's deletion hides the effect, since that one may be undone later. The cost
+ * is per range of elements. Elements that this sequence does not have are left to `undo-copies.ts`.
  */
 import {
   type CausalContext,

@@ -1,8 +1,8 @@
 /**
  * The canonical form of a sequence: columns for what is placed, lists for deletions and for what is pending.
  *
- * A flag for each part says whether it is there, so that the delta of a keystroke is a few bytes. What is derived is not
- * written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
+ * A flag for each part says whether it is there, so that the delta of a keystroke is a few bytes. What is derived is
+ * not written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
  */
 
 import { eachDotRange, hasSeen, subtractContexts } from '../../clocks/causal-context'
@@ -68,7 +68,10 @@ export const parts = {
   patches: 64,
   revivals: 128,
 } as const
-/** How a piece hangs: behind the dot before it, on the root, left or right of a parent that is told; 4 more without content. */
+/**
+ * How a piece hangs: behind the dot before it, on the root, left or right of a parent that is told; 4 more without
+ * content.
+ */
 export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
 export function writeSequence<C extends Content>(writer: Writer, given: SequenceState<C>, kind: ContentKind<C>): void {
@@ -140,7 +143,10 @@ function hasDeletions(writerLog: WriterLog | undefined): boolean {
   return writerLog !== undefined && writerLog.deletes.last !== null
 }
 
-/** Tells the elements that are removed here and have not been seen, and those that are patched: they may have been dropped. */
+/**
+ * Tells the elements that are removed here and have not been seen, and those that are patched: they may have been
+ * dropped.
+ */
 export function noteGone<C extends Content>(
   state: SequenceState<C>,
   note: (id: ReplicaId, from: number, to: number) => void,
@@ -216,9 +222,9 @@ function writeTree<C extends Content>(
 }
 
 /**
- * The spans as tokens, `8 × (length - 1) + 4 if dead + how the run comes in`: 0 the same run as before, 1 a new one, 2 the one
- * that was left for it, 3 an earlier one, with how many are passed over as the next token. And for each new run how far its
- * ordinal is from that of the one that began before.
+ * The spans as tokens, `8 × (length - 1) + 4 if dead + how the run comes in`: 0 the same run as before, 1 a new one, 2
+ * the one that was left for it, 3 an earlier one, with how many are passed over as the next token. And for each new run
+ * how far its ordinal is from that of the one that began before.
  */
 function tokensOf(
   order: readonly number[],

@@ -1,6 +1,6 @@
 /**
- * An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the original stays.
- * This file turns an edit of the copy into an edit of the original.
+ * An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the
+ * original stays. This file turns an edit of the copy into an edit of the original.
  */
 
 import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/causal-context'
@@ -17,7 +17,10 @@ import { makePending, makePiece, type Piece, type SequenceState, settledState } 
 import { deltaOfLost } from './removals'
 import { isSequence, joinDeltas, mapParts, type Rebasing } from './structure'
 
-/** Returns the edit that changes `original` as `delta` changes `copy`. Returns undefined unless both show the same, before and after. */
+/**
+ * Returns the edit that changes `original` as `delta` changes `copy`. Returns undefined unless both show the same,
+ * before and after.
+ */
 export function editOfOriginal(
   type: AnyCrdt,
   delta: unknown,

@@ -31,7 +31,10 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
   return joinDeltas(type, delta, removeLive(originalsOf(without(rejected, left), replaced)))
 }
 
-/** Returns one entry with the value of each copy. A rejected undo restores copies, and removing those means the originals. */
+/**
+ * Returns one entry with the value of each copy. A rejected undo restores copies, and removing those means the
+ * originals.
+ */
 function originalsOf(copies: Store, entries: Store): Store {
   const left = [...copies]
   return entries.filter(({ value }) => {
@@ -59,8 +62,8 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
 }
 
 /**
- * Returns true if a delta changes a store in which rejected changes had replaced a `missing` entry. A rebase cannot pass the
- * removal on to that entry, so a repair would revive it. That is harmless beside a write that hides it.
+ * Returns true if a delta changes a store in which rejected changes had replaced a `missing` entry. A rebase cannot
+ * pass the removal on to that entry, so a repair would revive it. That is harmless beside a write that hides it.
  */
 export function removesMissing(
   type: AnyCrdt,
@@ -80,9 +83,9 @@ export function removesMissing(
 const hidesOlder = (entry: Store[number]): boolean => isLive(entry) && (entry.stamp > 0 || entry.value === undefined)
 
 /**
- * Returns true if a delta can be rebased past some rejected changes without the rest of the state. That holds for a register, and for
- * a set or map of plain values, unless those changes have removed an entry where the delta writes. It also holds for another
- * writer's count.
+ * Returns true if a delta can be rebased past some rejected changes without the rest of the state. That holds for a
+ * register, and for a set or map of plain values, unless those changes have removed an entry where the delta writes. It
+ * also holds for another writer's count.
  */
 export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): boolean {
   if (delta === type.bottom || rejected === type.bottom) return true
@@ -110,8 +113,8 @@ export function withoutVoid(delta: Store, was: Store, now: Store): Store {
 /**
  * Returns true if a delta removes every entry that its author could see.
  *
- * An entry that it leaves may be concurrent. Then the entries of rejected changes tell. In a register one is enough, since
- * others may come from another tab.
+ * An entry that it leaves may be concurrent. Then the entries of rejected changes tell. In a register one is enough,
+ * since others may come from another tab.
  *
  * @param rejected The number of live entries of rejected changes. The delta keeps `left` of them.
  */

@@ -14,7 +14,8 @@ import { isRow } from './rows'
 import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
 
 /**
- * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo restores nothing.
+ * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo
+ * restores nothing.
  *
  * The marks of a row do not qualify, because adding one can delete the row.
  */

@@ -1,6 +1,6 @@
 /**
- * Tracks the pending writes to registers that keep only their winner, such as `register`. A concurrent write erases a rejected one there
- * without a trace, but the undo history of the next writer still has it.
+ * Tracks the pending writes to registers that keep only their winner, such as `register`. A concurrent write erases a
+ * rejected one there without a trace, but the undo history of the next writer still has it.
  */
 
 import { type CausalContext, hasSeen } from '../../clocks/causal-context'

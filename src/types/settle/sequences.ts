@@ -104,7 +104,8 @@ function rebaseItem(
   const [was, now] = [states.was as ListState, states.now as ListState]
   const at = { id, counter, bottom: item?.bottom as unknown }
   if (item === undefined || hasSeen(seen, id, counter)) return delta
-  // Another tab's rejected deletion has erased the item in `was`, so the author's own rejected counts in it are unknown.
+  // Another tab's rejected deletion has erased the item in `was`, so the author's own rejected counts in it are
+  // unknown.
   if (!isShown(was, at)) return followsOwnVoid && isShown(now, at) ? undefined : delta
   const [old, next] = [was, now].map(({ revivals }) => holderOf(revivalAt(revivals, at)))
   const isSameCopy = old === undefined || next === undefined ? old === next : compareDots(old, next) === 0
@@ -188,7 +189,10 @@ function rebaseRevocation(
   return delta === undefined ? undefined : { ...repeated, child: delta === child[0] ? child : [delta] }
 }
 
-/** Moves the edit of an item that a rejected undo or redo had copied to the item that shows in `now`. Returns false if it cannot. */
+/**
+ * Moves the edit of an item that a rejected undo or redo had copied to the item that shows in `now`. Returns false if
+ * it cannot.
+ */
 function moveToShown({ id, counter }: Dot, delta: unknown, { item, moved, rebase, ...states }: Versions): boolean {
   const [was, now] = [states.was as ListState, states.now as ListState]
   const at = { id, counter, bottom: item?.bottom as unknown }

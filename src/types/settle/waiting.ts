@@ -1,5 +1,6 @@
 /**
- * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not list it.
+ * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not
+ * list it.
  */
 
 import { type CausalContext, collectDot, contextOfDots } from '../../clocks/causal-context'

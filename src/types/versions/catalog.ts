@@ -1,5 +1,6 @@
 /**
- * Rebuilds built-in types from their outlines. It imports none of them, so a page downloads only the types that it meets.
+ * Rebuilds built-in types from their outlines. It imports none of them, so a page downloads only the types that it
+ * meets.
  */
 
 import { type Json, valuesEqual } from '../../codec/value'

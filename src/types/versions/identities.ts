@@ -1,8 +1,8 @@
 /**
  * Finds the layout behind the 28-bit identity that positional bytes have.
  *
- * Release 4cafbd4 stores and announces no layouts, so likely ones are tried. A wrong match has a chance of about 1 in 30,000 for a type that
- * is not among them, and must then still decode.
+ * Release 4cafbd4 stores and announces no layouts, so likely ones are tried. A wrong match has a chance of about 1 in
+ * 30,000 for a type that is not among them, and must then still decode.
  */
 
 import { memoByIdentity, once } from '../../core/base/memo'

@@ -20,7 +20,10 @@ import { commonLayouts, knownLayouts, narrowerLayouts } from './identities'
 import type { Translator } from './version-reader'
 import { refuseType } from './version-reader'
 
-/** Peers choose outlines, and carriers are never dropped. Beyond this number only short ones are made, of which there are few. */
+/**
+ * Peers choose outlines, and carriers are never dropped. Beyond this number only short ones are made, of which there
+ * are few.
+ */
 const carriersMax = 1024
 
 /** @param types those of this program and of its earlier versions. They supply custom types, and layouts that were never recorded. */

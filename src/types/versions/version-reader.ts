@@ -1,5 +1,6 @@
 /**
- * Reads the bytes of other versions of a program. The named form with declared fields needs nothing more; all else needs a translator.
+ * Reads the bytes of other versions of a program. The named form with declared fields needs nothing more; all else
+ * needs a translator.
  */
 
 import type { Reader } from '../../codec/format'
@@ -16,7 +17,8 @@ import { declaredField, readOpen, refuseUnknown, type StructState } from '../str
  *
  * @param layouts of the types that may have written the bytes, or of open records around them.
  * @param translator may throw while its code is not loaded.
- * @param isStrict refuses named data of a declared field with another type. Otherwise it is carried: a peer may only be forwarding it.
+ * @param isStrict refuses named data of a declared field with another type. Otherwise it is carried: a peer may only be
+ * forwarding it.
  */
 export function schemasWith(layouts: readonly Layout[], translator: () => Translator, isStrict = true): Schemas {
   const versions: VersionReader = {
@@ -111,9 +113,15 @@ function readNamed(
   return state
 }
 
-/** What a program knows about the types of its other versions. In a page, a method throws while the code of a type is not loaded. */
+/**
+ * What a program knows about the types of its other versions. In a page, a method throws while the code of a type is
+ * not loaded.
+ */
 export interface Translator {
-  /** Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is not known. */
+  /**
+   * Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is
+   * not known.
+   */
   carrierOf(outline: string): AnyCrdt | undefined
   /** See `VersionReader`. */
   carry(field: FieldKey, state: unknown): CarriedField

@@ -1,5 +1,5 @@
-// Wing, Gong and Lowe's search in its plainest form, with the mistakes that people made in it as switches. Without any it is
-// right; each must be noticed by the histories that the real checkers are tried on.
+// Wing, Gong and Lowe's search in its plainest form, with the mistakes that people made in it as switches. Without any
+// it is right; each must be noticed by the histories that the real checkers are tried on.
 
 import { illegal, type Model, type Operation } from 'meldkit/check'
 

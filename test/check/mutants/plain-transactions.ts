@@ -1,5 +1,6 @@
-// Isolation by its plain definition: all edges between all pairs, and the closure of their relation. With the mistakes that people
-// make in it as switches. Without any it is right; each must be noticed by the histories that the real checker is tried on.
+// Isolation by its plain definition: all edges between all pairs, and the closure of their relation. With the mistakes
+// that people make in it as switches. Without any it is right; each must be noticed by the histories that the real
+// checker is tried on.
 
 import type { History, IsolationLevel, Operation, TransactionStep } from 'meldkit/check'
 

@@ -1,5 +1,5 @@
-// Checkers with one mistake each that somebody has made before. The definitions in ../support/register-oracles.ts must tell all of them from
-// right ones.
+// Checkers with one mistake each that somebody has made before. The definitions in ../support/register-oracles.ts must
+// tell all of them from right ones.
 
 import {
   checkRegister,

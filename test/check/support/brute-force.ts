@@ -1,4 +1,5 @@
-// Every order of a few operations, tried one by one: what the searching checkers must agree with. No memory, no cleverness.
+// Every order of a few operations, tried one by one: what the searching checkers must agree with. No memory, no
+// cleverness.
 
 import type { History, Operation } from 'meldkit/check'
 import type { NaiveObject } from './naive-objects'
@@ -43,7 +44,9 @@ export function isSequential(object: NaiveObject, history: History): boolean {
   return search(happened(history), {})
 }
 
-/** The least k such that each read is explained by one of the k newest versions of its key; infinity when there is none. */
+/**
+ * The least k such that each read is explained by one of the k newest versions of its key; infinity when there is none.
+ */
 export function leastVersions(object: NaiveObject, history: History): number {
   const search = (rest: History, versions: Readonly<Record<string, readonly unknown[]>>): number => {
     if (rest.every(({ outcome }) => outcome === 'unknown')) return 1

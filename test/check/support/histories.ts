@@ -38,7 +38,10 @@ export function storeRecords(): readonly Recorded[] {
 const files = (kind: string) => readdirSync(join(folder, kind)).sort()
 const text = (kind: string, file: string) => readFileSync(join(folder, kind, file), 'utf8')
 
-/** Lines `INFO jepsen.util - <process> :invoke|:ok|:fail|:info :read|:write|:cas <value>`; the number of a line is its time. */
+/**
+ * Lines `INFO jepsen.util - <process> :invoke|:ok|:fail|:info :read|:write|:cas <value>`; the number of a line is its
+ * time.
+ */
 function parseRegisterLog(log: string): History {
   const history: Operation[] = []
   const open = new Map<string, Operation>()
@@ -88,7 +91,10 @@ function parseStoreLog(log: string): History {
   return history
 }
 
-/** A read that timed out leaves its process going on; here it goes on under another name, as an unknown operation ends it. */
+/**
+ * A read that timed out leaves its process going on; here it goes on under another name, as an unknown operation ends
+ * it.
+ */
 function renamedAfterUnknown(history: History): History {
   const lives = new Map<string, number>()
   return history

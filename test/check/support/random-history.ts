@@ -1,4 +1,5 @@
-// Random small histories: failed, unknown and open operations, intervals that touch, and answers of which some are wrong.
+// Random small histories: failed, unknown and open operations, intervals that touch, and answers of which some are
+// wrong.
 
 import type { History, Operation } from 'meldkit/check'
 import type { Dice } from './dice'
@@ -11,8 +12,8 @@ export interface Shape {
 }
 
 /**
- * Intervals first, then moments in them at which a right object answers, then a few answers that are changed. So about half of
- * the histories are legal, and the others are nearly so. Times are few, so that many are equal.
+ * Intervals first, then moments in them at which a right object answers, then a few answers that are changed. So about
+ * half of the histories are legal, and the others are nearly so. Times are few, so that many are equal.
  */
 export function randomHistory(object: NaiveObject, dice: Dice, shape: Shape): History {
   const drafts = intervals(dice, shape).map(interval => ({ ...interval, ...object.call(dice) }))

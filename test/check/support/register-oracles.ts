@@ -27,7 +27,10 @@ export function isLegal(order: readonly Operation[]): boolean {
   })
 }
 
-/** Tries all orders, each as far as it is legal; a write of unknown outcome that never happened is as good as one at the end. */
+/**
+ * Tries all orders, each as far as it is legal; a write of unknown outcome that never happened is as good as one at the
+ * end.
+ */
 export function isLinearizable(history: History): boolean {
   const search = (left: readonly Operation[], state: ReadonlyMap<string, unknown>): boolean =>
     left.length === 0 ||
@@ -100,7 +103,9 @@ export function leastLagOfRead(history: History, read: Operation): number {
   return candidates(history).find(alone) ?? Number.POSITIVE_INFINITY
 }
 
-/** Each read and some write of its value have moments in their spans, the read's later by no more than `expiresAfter`. */
+/**
+ * Each read and some write of its value have moments in their spans, the read's later by no more than `expiresAfter`.
+ */
 export function isWeak(history: History, expiresAfter: number): boolean {
   const far = 60
   const moments = ({ call, ...operation }: Operation) => {

@@ -1,14 +1,15 @@
-// A database in memory that runs transactions over lists at each level of isolation, one step of one client at a time, and
-// the history that its clients record. Under the serializable modes it is right; the others have exactly the anomalies that
-// their level allows.
+// A database in memory that runs transactions over lists at each level of isolation, one step of one client at a time,
+// and the history that its clients record. Under the serializable modes it is right; the others have exactly the
+// anomalies that their level allows.
 
 import { type History, historyRecorder, type Operation, type PendingCall, type TransactionStep } from 'meldkit/check'
 import type { Dice } from './dice'
 
 /**
- * `strict`: locks on lists, for reading and writing. `serializable`: the same, but whoever only reads is served an old state.
- * `snapshot`: each from the state at its begin; the first to commit wins. `committed`: each read from the newest committed
- * state, appends under a lock. `uncommitted`: all at once in the lists themselves. `overwriting`: clients write back whole lists.
+ * `strict`: locks on lists, for reading and writing. `serializable`: the same, but whoever only reads is served an old
+ * state. `snapshot`: each from the state at its begin; the first to commit wins. `committed`: each read from the newest
+ * committed state, appends under a lock. `uncommitted`: all at once in the lists themselves. `overwriting`: clients
+ * write back whole lists.
  */
 export type Mode = 'strict' | 'serializable' | 'snapshot' | 'committed' | 'uncommitted' | 'overwriting'
 

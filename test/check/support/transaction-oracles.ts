@@ -1,4 +1,5 @@
-// The levels of isolation by what a database does, tried in every order of a few transactions: no graph, no names of anomalies.
+// The levels of isolation by what a database does, tried in every order of a few transactions: no graph, no names of
+// anomalies.
 
 import type { History, IsolationLevel, Operation, TransactionStep } from 'meldkit/check'
 

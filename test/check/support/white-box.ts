@@ -32,7 +32,9 @@ export function randomObservations(dice: Dice): Observation[] {
     const replica = ids[dice(2)]!
     const fresh = vector(dice, 1)
     const before = dice(12) === 0 ? {} : (growing.get(replica) ?? {})
-    const seen = Object.fromEntries(Object.keys({ ...fresh, ...before }).map(id => [id, Math.max(counterOf(fresh, id), counterOf(before, id))])) // biome-ignore format: one line
+    const seen = Object.fromEntries(
+      Object.keys({ ...fresh, ...before }).map(id => [id, Math.max(counterOf(fresh, id), counterOf(before, id))]),
+    )
     growing.set(replica, seen)
     const right = ids.map(id => counterOf(seen, id))
     const bytes = dice(12) === 0 ? [...right, 9] : right
@@ -42,7 +44,8 @@ export function randomObservations(dice: Dice): Observation[] {
 
 /** Word by word: each update, each replica, each read. */
 export function lasts(history: readonly Operation[], seenAtEnd: readonly FinalSeen[], inReads: boolean): boolean {
-  const has = (seen: Readonly<Record<string, number>>, [id, counter]: readonly [string, number]) => (seen[id] ?? 0) >= counter // biome-ignore format: one line
+  const has = (seen: Readonly<Record<string, number>>, [id, counter]: readonly [string, number]) =>
+    (seen[id] ?? 0) >= counter
   const updates = history.filter(({ dot, outcome }) => dot !== undefined && outcome === 'ok')
   const reads = history.filter(({ dot, seen, outcome }) => dot === undefined && seen !== undefined && outcome === 'ok')
   return updates.every(

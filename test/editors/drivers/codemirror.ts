@@ -43,7 +43,8 @@ export const driver: Driver = (parent, source, options) => {
     selection: () => view.state.selection.main,
     select(anchor, head) {
       view.focus()
-      // For 200 ms after the focus, CodeMirror loses the selection in Firefox if any change rewrites its line. People are slower.
+      // For 200 ms after the focus, CodeMirror loses the selection in Firefox if any change rewrites its line. People
+      // are slower.
       Object(view).inputState.lastFocusTime = 0
       view.dispatch({ selection: { anchor, head }, scrollIntoView: true })
     },

@@ -1,4 +1,5 @@
-// Firefox for the tests of editors. WebDriver has no input method and no Edit menu, so scripts in the browser's own window provide them.
+// Firefox for the tests of editors. WebDriver has no input method and no Edit menu, so scripts in the browser's own
+// window provide them.
 
 import { on } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -14,7 +15,10 @@ const debuggable = {
   'devtools.debugger.prompt-connection': false,
 }
 
-/** Returns a function that runs a script in Firefox's main process. Each packet of the debugging protocol is `<bytes>:<JSON>`. */
+/**
+ * Returns a function that runs a script in Firefox's main process. Each packet of the debugging protocol is
+ * `<bytes>:<JSON>`.
+ */
 async function debuggerAt(path: string) {
   const socket = connect(path).setEncoding('latin1')
   const chunks = on(socket, 'data')

@@ -237,7 +237,10 @@ export const keepsChosenFormat: Scenario = async room => {
   await eventually(() => room.server.page.value.spans).toContainEqual({ text: 'po', marks: { bold: true } })
 }
 
-/** The seeds of the fuzz test, from MELDKIT_SEED on. Longer searches add sessions, since one long session makes huge documents. */
+/**
+ * The seeds of the fuzz test, from MELDKIT_SEED on. Longer searches add sessions, since one long session makes huge
+ * documents.
+ */
 export const seeds = Array.from({ length: byDepth(1, 2, 25) }, (_, i) => Number(process.env.MELDKIT_SEED ?? 1) + i)
 
 /** The commands follow from the seed; when the changes of the other page arrive does not. */

@@ -8,8 +8,8 @@ import type { Field } from './schema'
 import { openStage, type Stage } from './stage'
 
 /**
- * Runs all scenarios with drivers/<driver>.ts on the first field, and the fuzz test on each field. Returns a function that adds a test for
- * this editor alone. Any error in a page fails its test.
+ * Runs all scenarios with drivers/<driver>.ts on the first field, and the fuzz test on each field. Returns a function
+ * that adds a test for this editor alone. Any error in a page fails its test.
  */
 export function editorSuite(driver: string, fields: readonly [Field, ...Field[]] = ['note']) {
   let stage: Stage

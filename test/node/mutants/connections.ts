@@ -41,14 +41,14 @@ const withPeers = (state: NodeState, change: (peer: Peer, name: string, sync: Sy
   }, state)
 
 /** A machine of which each step is changed. */
-const stepping = (
-  change: (
-    step: ReturnType<NodeMachine['step']>,
-    event: NodeEvent,
-    before: NodeState,
-  ) => ReturnType<NodeMachine['step']>,
-): Wrap =>
-  // biome-ignore format: one line
+const stepping =
+  (
+    change: (
+      step: ReturnType<NodeMachine['step']>,
+      event: NodeEvent,
+      before: NodeState,
+    ) => ReturnType<NodeMachine['step']>,
+  ): Wrap =>
   ({ initial, step }) => ({ initial, step: (state, event) => change(step(state, event), event, state) })
 
 /** A machine that remembers something else. */
@@ -98,7 +98,11 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     name: 'a peer stays in step although it was sent something else',
     within: 40,
     wrap: stepping(({ state, effects }) => {
-      const told = new Set(effects.flatMap(each => (each.kind === 'send' && 'sync' in each.message && each.message.sync.kind === 'changes' ? [each.to] : []))) // biome-ignore format: one line
+      const told = new Set(
+        effects.flatMap(each =>
+          each.kind === 'send' && 'sync' in each.message && each.message.sync.kind === 'changes' ? [each.to] : [],
+        ),
+      )
       const next = withPeers(state, (peer, name) =>
         told.has(name) && peer.out?.isInStep === false ? { ...peer, out: { ...peer.out, isInStep: true } } : peer,
       )

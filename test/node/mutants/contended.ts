@@ -73,7 +73,11 @@ const mistakes: readonly Wrong[] = [
     within: 200,
     after(step, event) {
       const made = madeIn(event)
-      const isQueued = made && step.state.strong.running.some(({ work }) => work.kind === 'round' && work.made.some(({ from }) => from === made.from)) // biome-ignore format: one line
+      const isQueued =
+        made &&
+        step.state.strong.running.some(
+          ({ work }) => work.kind === 'round' && work.made.some(({ from }) => from === made.from),
+        )
       if (made === undefined || isQueued !== true) return step
       const message = { to: 'strong', kind: 'answer', name: made.name, answer: { kind: 'accepted' } } as const
       return { ...step, effects: [...step.effects, { kind: 'send', to: made.from, message }] }

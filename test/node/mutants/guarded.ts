@@ -55,7 +55,8 @@ const hasty: Wrap = (machine, id) => ({
       return machine.step(state, event)
     const { name, ask } = asked
     const accepted = { counter: held.places + 1, proposer: '' }
-    const answer = ask.kind === 'prepare' ? ({ kind: 'promised', accepted, value: held } as const) : ({ kind: 'accepted' } as const) // biome-ignore format: one line
+    const answer =
+      ask.kind === 'prepare' ? ({ kind: 'promised', accepted, value: held } as const) : ({ kind: 'accepted' } as const)
     return {
       state,
       effects: [{ kind: 'send', to: event.from, message: { to: 'strong', kind: 'answer', name, answer } }],

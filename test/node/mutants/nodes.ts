@@ -22,9 +22,10 @@ type State = ClusterMachine['initial']
 type Step = ReturnType<ClusterMachine['step']>
 
 /** A machine whose events, and whose steps, are changed. */
-export function changed(
-  about: { readonly event?: (event: ClusterEvent, state: State) => ClusterEvent; readonly step?: (step: Step, before: State, event: ClusterEvent) => Step }, // biome-ignore format: one line
-): NonNullable<Parts['machine']> {
+export function changed(about: {
+  readonly event?: (event: ClusterEvent, state: State) => ClusterEvent
+  readonly step?: (step: Step, before: State, event: ClusterEvent) => Step
+}): NonNullable<Parts['machine']> {
   const { event: eventOf = same => same, step: stepOf = same => same } = about
   return machine => ({
     initial: machine.initial,

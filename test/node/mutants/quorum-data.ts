@@ -92,7 +92,9 @@ export const quorumMutants: readonly QuorumMutant[] = [
     kinds: ['register'],
     machine: wrong({
       event: event =>
-        isAsk(event) ? ({ ...event, message: { ...(event as { message: object }).message, key: 'r' } } as NodeEvent) : event, // biome-ignore format: one line
+        isAsk(event)
+          ? ({ ...event, message: { ...(event as { message: object }).message, key: 'r' } } as NodeEvent)
+          : event,
     }),
   },
   {
@@ -182,7 +184,10 @@ export const quorumMutants: readonly QuorumMutant[] = [
     isRare: true,
     machine: wrong({
       before: (quorum, event, { members }) =>
-        event.kind === 'message' && event.message.to === 'members' && 'members' in event.message && event.message.members.epoch > members.epoch // biome-ignore format: one line
+        event.kind === 'message' &&
+        event.message.to === 'members' &&
+        'members' in event.message &&
+        event.message.members.epoch > members.epoch
           ? unmade(quorum)
           : quorum,
     }),

@@ -36,11 +36,45 @@ const strong = { kinds: ['strong'], isContended: true, operations: 16, mayStall:
 const slowly = ['swizzle-clog', 'reordering', 'loss'] as const
 
 export const recoveryMutants: readonly NodeMutant[] = [
-  { name: 'a member ignores the numbers that others remember', ...silentLoss, ...strong, faults: ['amnesia-same-id', ...slowly], durationMs: 1000, parts: ofCluster(ignoresMarks), within: 3000, isRare: true }, // biome-ignore format: one line
-  { name: 'a member votes although its log was truncated', ...truncatedLog, ...strong, faults: ['truncated-log', 'isolation'], durationMs: 1000, parts: ofCluster(votesWhileLost), within: 3000, isRare: true }, // biome-ignore format: one line
-  { name: 'a member votes again without catching up', ...truncatedLog, ...strong, faults: ['truncated-log', 'isolation'], durationMs: 1000, parts: ofCluster(skipsCatchingUp), within: 3000, isRare: true }, // biome-ignore format: one line
+  {
+    name: 'a member ignores the numbers that others remember',
+    ...silentLoss,
+    ...strong,
+    faults: ['amnesia-same-id', ...slowly],
+    durationMs: 1000,
+    parts: ofCluster(ignoresMarks),
+    within: 3000,
+    isRare: true,
+  },
+  {
+    name: 'a member votes although its log was truncated',
+    ...truncatedLog,
+    ...strong,
+    faults: ['truncated-log', 'isolation'],
+    durationMs: 1000,
+    parts: ofCluster(votesWhileLost),
+    within: 3000,
+    isRare: true,
+  },
+  {
+    name: 'a member votes again without catching up',
+    ...truncatedLog,
+    ...strong,
+    faults: ['truncated-log', 'isolation'],
+    durationMs: 1000,
+    parts: ofCluster(skipsCatchingUp),
+    within: 3000,
+    isRare: true,
+  },
 ]
 
 export const quorumRecoveryMutants: readonly QuorumMutant[] = [
-  { name: 'a member answers reads without catching up', ...truncatedLog, declared: { read: 1, write: 'all' }, faults: ['truncated-log'], machine: skipsCatchingUp, within: 500 }, // biome-ignore format: one line
+  {
+    name: 'a member answers reads without catching up',
+    ...truncatedLog,
+    declared: { read: 1, write: 'all' },
+    faults: ['truncated-log'],
+    machine: skipsCatchingUp,
+    within: 500,
+  },
 ]

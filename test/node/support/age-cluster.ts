@@ -40,7 +40,8 @@ const heldBy = ({ life, members, eventual, causal }: NodeState, fromUs: number):
 }
 
 /**
- * What a node had at a moment, less what its crashes since have taken from it: that counts again from when somebody else has it.
+ * What a node had at a moment, less what its crashes since have taken from it: that counts again from when somebody
+ * else has it.
  */
 function hadAt(history: readonly Held[], atUs: number): Held | undefined {
   const at = history.findLastIndex(({ fromUs }) => fromUs <= atUs)

@@ -1,6 +1,6 @@
-// Clients that go from node to node and read and write data that are at hand there. What they ask waits where their guarantee does not
-// allow it yet, as reads of a store do, and is given up after a while. Whose data they have and who judges are chosen apart: so data of
-// one guarantee can be held to the promise of another.
+// Clients that go from node to node and read and write data that are at hand there. What they ask waits where their
+// guarantee does not allow it yet, as reads of a store do, and is given up after a while. Whose data they have and who
+// judges are chosen apart: so data of one guarantee can be held to the promise of another.
 
 import {
   type Machine,

@@ -1,5 +1,5 @@
-// Data of each guarantee that is read at once, as clients use them who go from node to node: what they ask a node to do, what it shows
-// them, and when it lets them read and write.
+// Data of each guarantee that is read at once, as clients use them who go from node to node: what they ask a node to
+// do, what it shows them, and when it lets them read and write.
 
 import {
   encode,
@@ -71,7 +71,10 @@ function classData(of: DataClass): ClientData {
   }
 }
 
-/** A slot for each writer, with its stamp in place of a counter: what is shown of a writer replaces all that it said before. */
+/**
+ * A slot for each writer, with its stamp in place of a counter: what is shown of a writer replaces all that it said
+ * before.
+ */
 const weakData: ClientData = {
   ...classData('eventual'),
   options: { weak: [{ name: 'here', expireMs: 400, gatherMs: 5, isRepeated: true, writersMax: 100 }] },

@@ -5,8 +5,8 @@ import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeRequest, NodeState } from './full-node'
 
 /**
- * Eventual data: a change adds an element to two sets, to both or neither. A counter would not do: what is joined beyond a gap has
- * the sum of its writer, changes that are not there yet included.
+ * Eventual data: a change adds an element to two sets, to both or neither. A counter would not do: what is joined
+ * beyond a gap has the sum of its writer, changes that are not there yet included.
  */
 export const Eventual = struct({ items: addWinsSet<number>(), twins: addWinsSet<number>() })
 /** Causal data: an element names those that its author had seen. */

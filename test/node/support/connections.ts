@@ -1,5 +1,5 @@
-// Nodes with connections as stores have them: each keeps the order of its messages, has a delay and codecs of its own, and loses what is on
-// its way when it ends. Either end learns that by itself, and may have a new connection by then.
+// Nodes with connections as stores have them: each keeps the order of its messages, has a delay and codecs of its own,
+// and loses what is on its way when it ends. Either end learns that by itself, and may have a new connection by then.
 
 import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
 import type { DataClass } from '../../../src/node/node-message'
@@ -8,7 +8,11 @@ import { type LastShort, lastShort } from '../../../src/node/wire/connection-cod
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeState } from './full-node'
 import { type ConnectionCodec, connectionCodec, node } from './full-node'
 
-export type Happening = NodeEvent extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+export type Happening = NodeEvent extends infer Event
+  ? Event extends unknown
+    ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
+    : never
+  : never
 type Role = 'server' | 'client' | undefined
 
 export const dataClasses = ['eventual', 'causal'] as const
@@ -232,14 +236,24 @@ export function connections({
     // An older connection may still be there.
     const left = wires.findLast(
       ({ ends }) =>
-      ends.some(each => each.life === end.life && each.isMet && each.isOpen) && ends.some(each => each.life === other.life), // biome-ignore format: one line
+        ends.some(each => each.life === end.life && each.isMet && each.isOpen) &&
+        ends.some(each => each.life === other.life),
     )
     if (left !== undefined) opened(left, endsOf(left, end.name)[0])
   }
 
   const endOf = (name: string, to: string, role: Role): End => {
     const { life, last } = nodes.get(name)!
-    return { name, role, life, codec: codec(name, to, !isEarlier(name) && !isEarlier(to), last), lastMs: 0, isMet: false, isOpen: true, heard: [] } // biome-ignore format: one line
+    return {
+      name,
+      role,
+      life,
+      codec: codec(name, to, !isEarlier(name) && !isEarlier(to), last),
+      lastMs: 0,
+      isMet: false,
+      isOpen: true,
+      heard: [],
+    }
   }
 
   const world = {
@@ -250,7 +264,14 @@ export function connections({
         disks.set(name, new Map())
         durable.set(name, { eventual: emptyContext(), causal: emptyContext() })
       }
-      nodes.set(name, { machine, life: ++lives, last: lastShort(), timers: new Map(), wires: new Map(), state: machine.initial }) // biome-ignore format: one line
+      nodes.set(name, {
+        machine,
+        life: ++lives,
+        last: lastShort(),
+        timers: new Map(),
+        wires: new Map(),
+        state: machine.initial,
+      })
       happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [], previous })
     },
     /** Ends a node at once. What it sent last may still arrive. */

@@ -1,4 +1,5 @@
-// Nodes of which some may not write: n1 to n3 are the members, n6 may only read, n7 also tries whatever is forbidden, and others may write.
+// Nodes of which some may not write: n1 to n3 are the members, n6 may only read, n7 also tries whatever is forbidden,
+// and others may write.
 
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../src/core/collections/champ'

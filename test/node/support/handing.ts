@@ -1,5 +1,5 @@
-// Nodes whose disks hand writers over to the next start. They leave their writers now and then, and go on as a page does that is hidden, so
-// every crash may be the end of one that was closed.
+// Nodes whose disks hand writers over to the next start. They leave their writers now and then, and go on as a page
+// does that is hidden, so every crash may be the end of one that was closed.
 
 import type { NodeStart } from '../../../src/node/node-event'
 import type { ClusterEvent, ClusterMachine, Parts } from './node-cluster'

@@ -31,8 +31,8 @@ export function resultOf(job: Job): Result {
 }
 
 /**
- * Where the search for rare mistakes begins: shortly before a schedule that shows them, which saves a minute. When nodes change, it may be
- * another schedule, and the search takes longer.
+ * Where the search for rare mistakes begins: shortly before a schedule that shows them, which saves a minute. When
+ * nodes change, it may be another schedule, and the search takes longer.
  */
 const begins: Readonly<Record<string, number>> = {
   'an ask for a copy of an earlier epoch is answered': 3100,

@@ -1,4 +1,5 @@
-// What each guarantee promises to clients of data that are at hand, as a verdict on what they saw and on what is there in the end.
+// What each guarantee promises to clients of data that are at hand, as a verdict on what they saw and on what is there
+// in the end.
 
 import {
   checkAcknowledged,
@@ -47,8 +48,9 @@ const alone = (history: History): History =>
 const staleUsMax = ((boundMs + 1) * 1000 * 5) / 4
 
 /**
- * What was seen of each writer, as a register that it alone writes: the number of its last change. So bounds and regularity, which
- * speak of registers, can be checked on data of any type. Members are `n1` to `n3`: what others write counts when one of these has it.
+ * What was seen of each writer, as a register that it alone writes: the number of its last change. So bounds and
+ * regularity, which speak of registers, can be checked on data of any type. Members are `n1` to `n3`: what others write
+ * counts when one of these has it.
  */
 function writersOf(history: History): History {
   const written = new Map<string, number[]>()

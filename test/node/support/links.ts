@@ -59,7 +59,18 @@ export function links(listener: Listener) {
 
   function begin(peer: string, own: number, other: number): Link {
     const wasOpen = all.get(peer)?.other
-    const link: Link = { own, other, isKnown: false, unacknowledged: [], first: 0, sent: 0, received: 0, early: [], owesAnswer: false, silentTicks: 0 } // biome-ignore format: one line
+    const link: Link = {
+      own,
+      other,
+      isKnown: false,
+      unacknowledged: [],
+      first: 0,
+      sent: 0,
+      received: 0,
+      early: [],
+      owesAnswer: false,
+      silentTicks: 0,
+    }
     // Messages that the node sends while it closes the old connection are lost.
     all.delete(peer)
     if (wasOpen) listener.disconnected(peer)
@@ -147,7 +158,11 @@ export function links(listener: Listener) {
         const { own, other, received, unacknowledged } = link
         const first = Math.max(link.sent, link.first)
         const messages = unacknowledged.slice(first - link.first)
-        effects.push({ kind: 'send', to, message: { own, other, received, first, messages, needsAnswer: isWaiting(link) } }) // biome-ignore format: one line
+        effects.push({
+          kind: 'send',
+          to,
+          message: { own, other, received, first, messages, needsAnswer: isWaiting(link) },
+        })
         link.sent = first + messages.length
         link.owesAnswer = false
       }

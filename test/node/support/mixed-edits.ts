@@ -88,7 +88,11 @@ export function mixedEdits(net: ReturnType<typeof connections>, draw: (below: nu
       const of = draw(4) === 0 ? (dataClasses[draw(2)] as DataClass) : usual
       const [effect, recipe] = drawn(by, of)
       const request = { kind: 'change', of, recipe } as const
-      const effects = net.happen(by, { kind: 'request', operation: operationId('user', made.length + 1), request } as never) // biome-ignore format: one line
+      const effects = net.happen(by, {
+        kind: 'request',
+        operation: operationId('user', made.length + 1),
+        request,
+      } as never)
       const outcome = effects.find(each => each.kind === 'reply')?.outcome
       if (outcome?.kind !== 'ok') net.problems.push(`${by} cannot edit: ${JSON.stringify(outcome)}`)
       else if (outcome.value.kind === 'changed' && outcome.value.operation !== undefined) {
@@ -112,7 +116,11 @@ export function mixedEdits(net: ReturnType<typeof connections>, draw: (below: nu
           return Buffer.compare(encode(pages[of], right), encode(pages[of], replicaAt(name, of))) !== 0
         })
         if (other !== undefined) return `the ${of} data of ${names[0]} and ${other} differ`
-        const wrong = wrongValue(of, first, made.filter(each => each.of === of)) // biome-ignore format: one line
+        const wrong = wrongValue(
+          of,
+          first,
+          made.filter(each => each.of === of),
+        )
         if (wrong !== undefined) return `${of} data: ${wrong}`
       }
       return undefined

@@ -37,7 +37,14 @@ type Feature = (typeof features)[number]
 /** Most runs take a few thousand steps. */
 const stepsMax = 100_000
 const pausesMs = [0, 0, 0, 1, 2, 4, 7, 15, 40, 40, 120, 400]
-const syncs = [{}, {}, { outboxMax: 8 }, { windowBytes: 200 }, { largeEntries: 4 }, { messageBytes: 300, largeEntries: 6 }] // biome-ignore format: one line
+const syncs = [
+  {},
+  {},
+  { outboxMax: 8 },
+  { windowBytes: 200 },
+  { largeEntries: 4 },
+  { messageBytes: 300, largeEntries: 6 },
+]
 
 /** Runs the schedule of a seed. */
 export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, code?: NodeOptions['code']): Run {
@@ -146,7 +153,11 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
 
   let asked = 0
   const askMembers = (at: string, add: string[], remove: string[]) =>
-    net.happen(at, { kind: 'request', operation: operationId('admin', ++asked), request: { kind: 'members', add, remove } }) // biome-ignore format: one line
+    net.happen(at, {
+      kind: 'request',
+      operation: operationId('admin', ++asked),
+      request: { kind: 'members', add, remove },
+    })
   const spare = ['two', 'three']
   /** The next step of an operator who adds and removes servers. */
   const changeMembers = () => {
@@ -196,6 +207,9 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
   offline.clear()
   settle(300)
   const isBusy = net.run(120_000)
-  const problem = net.problems[0] ?? edits.problem(all(), isRestricted) ?? (isBusy ? `there is no silence: ${net.timers()}` : undefined) // biome-ignore format: one line
+  const problem =
+    net.problems[0] ??
+    edits.problem(all(), isRestricted) ??
+    (isBusy ? `there is no silence: ${net.timers()}` : undefined)
   return { problem, notes: net.notes, messages: net.sent() }
 }

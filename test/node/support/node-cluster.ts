@@ -1,4 +1,5 @@
-// Whole nodes under the simulator: requests as JSON, messages as bytes with a checksum, and answers that wait for a receipt.
+// Whole nodes under the simulator: requests as JSON, messages as bytes with a checksum, and answers that wait for a
+// receipt.
 
 import {
   encode,

@@ -5,7 +5,11 @@ import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeMessage, NodeOptions, NodeRequest, NodeState } from './full-node'
 import { decodeMessage, encodeMessage, node, unicasts } from './full-node'
 
-type Happening = NodeEvent extends infer Event ? (Event extends unknown ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+type Happening = NodeEvent extends infer Event
+  ? Event extends unknown
+    ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
+    : never
+  : never
 
 export interface Network {
   /** Starts a node, perhaps with a program of its own. */
@@ -43,7 +47,10 @@ export interface Network {
   readonly notes: string[]
   /** By how much wall clocks are off. */
   readonly skewMs: Map<string, number>
-  /** How long messages are on their way between two, such as `ann bob`, in the order in which they were sent. At once if left out. */
+  /**
+   * How long messages are on their way between two, such as `ann bob`, in the order in which they were sent. At once if
+   * left out.
+   */
   readonly latencyMs: Map<string, number>
   readonly sent: { readonly from: string; readonly to: string; readonly message: NodeMessage }[]
   /** What nodes said to their applications of changes that others do not take. */

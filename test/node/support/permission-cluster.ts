@@ -1,6 +1,7 @@
-// Servers with rules, and clients that try everything: n1 to n3 are the members. n4 may change the field `left`, n5 `right` and say what
-// it does, all others may only read. Whoever makes something puts its name on it, so that nobody needs to know how it came somewhere.
-// Connections are ordered and lossless (`links.ts`), so all nodes run the outbox protocol.
+// Servers with rules, and clients that try everything: n1 to n3 are the members. n4 may change the field `left`, n5
+// `right` and say what it does, all others may only read. Whoever makes something puts its name on it, so that nobody
+// needs to know how it came somewhere. Connections are ordered and lossless (`links.ts`), so all nodes run the outbox
+// protocol.
 
 import {
   addWinsSet,
@@ -51,7 +52,10 @@ const mayChange = (name: string, field: string): boolean => isServer(name) || ri
 
 const mayChangeAny = (name: string): boolean => isServer(name) || rights[name] !== undefined
 
-/** The rule of each server: all who may have had a hand in it must be allowed to change all that is changed. A server is believed. */
+/**
+ * The rule of each server: all who may have had a hand in it must be allowed to change all that is changed. A server is
+ * believed.
+ */
 export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) => {
   if (isServer(from)) return undefined
   const names = [...new Set([...writers, from])]
@@ -62,7 +66,12 @@ export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) 
 
 /** How somebody tries to change something. */
 const ways = ['add', 'add', 'both', 'remove', 'import', 'weak', 'strong', 'quorum', 'members'] as const
-type Request = { readonly way: (typeof ways)[number]; readonly of: DataClass; readonly side: Side; readonly number: number } // biome-ignore format: one line
+type Request = {
+  readonly way: (typeof ways)[number]
+  readonly of: DataClass
+  readonly side: Side
+  readonly number: number
+}
 /** What was made, as far as it must stay. */
 type Answer = { readonly made: string; readonly of: DataClass; readonly side: Side } | null
 
@@ -97,8 +106,14 @@ export interface PermissionOptions {
 
 /** What is known of a run beside its nodes. */
 interface Known {
-  /** Where an element was added, by its text, and with which dot: one whose dot was seen and that is not there was removed. */
-  readonly made: Map<string, { readonly of: DataClass; readonly side: Side; readonly id: ReplicaId; readonly counter: number }> // biome-ignore format: one line
+  /**
+   * Where an element was added, by its text, and with which dot: one whose dot was seen and that is not there was
+   * removed.
+   */
+  readonly made: Map<
+    string,
+    { readonly of: DataClass; readonly side: Side; readonly id: ReplicaId; readonly counter: number }
+  >
 }
 
 /** The confirmed state of a node, joined with its outbox. */
@@ -108,14 +123,20 @@ const shownBy = (state: State, of: DataClass) =>
 const elementsOf = (state: State, of: DataClass, side: Side): ReadonlySet<string> =>
   view(Fields, shownBy(state, of))[side]
 
-/** Who may remove something or change the members adds something instead: then whatever goes was removed by somebody who may not. */
+/**
+ * Who may remove something or change the members adds something instead: then whatever goes was removed by somebody who
+ * may not.
+ */
 const asked = (request: Request, self: string): Request => {
   const { way, side } = request
   const mayDoIt = way === 'members' ? isServer(self) : way === 'remove' && mayChange(self, side)
   return mayDoIt ? { ...request, way: 'add' } : request
 }
 
-/** What a node is asked for. What others made is claimed in an import: the name of n4 stands on a change that n4 never made. */
+/**
+ * What a node is asked for. What others made is claimed in an import: the name of n4 stands on a change that n4 never
+ * made.
+ */
 function requestOf({ way, of, side, number }: Request, self: string, state: State): NodeRequest<Data, Data> {
   const text = `${self}:${number}`
   // What it made itself it may take back before anybody has it.
@@ -258,7 +279,10 @@ function permissionNode(
   }
 }
 
-/** What a node has that its maker had no right to make, or lacks that nobody had a right to remove; what it made itself it may have for a while. */
+/**
+ * What a node has that its maker had no right to make, or lacks that nobody had a right to remove; what it made itself
+ * it may have for a while.
+ */
 export function forbiddenAt(
   self: string,
   { node: state, nowMs }: PermissionState,
@@ -347,7 +371,10 @@ export function permissionCluster(
   }
 }
 
-/** All have the same, readers as well; nothing allowed is lost; and nothing forbidden is left, also not where it was made. */
+/**
+ * All have the same, readers as well; nothing allowed is lost; and nothing forbidden is left, also not where it was
+ * made.
+ */
 function lackingIn(
   cluster: ReadonlyMap<string, PermissionState>,
   history: History,

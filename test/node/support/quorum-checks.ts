@@ -69,7 +69,9 @@ export function heldWrong(
   states: readonly NodeState[],
   history: History,
 ): string | undefined {
-  const copies = states.flatMap(({ quorum }) => (champGet(quorum.replica.copies, key) as Delta<AnyCrdt> | undefined) ?? []) // biome-ignore format: one line
+  const copies = states.flatMap(
+    ({ quorum }) => (champGet(quorum.replica.copies, key) as Delta<AnyCrdt> | undefined) ?? [],
+  )
   const [first, ...others] = copies
   if (first === undefined) return undefined
   const all = others.reduce((joined, copy) => merge(type, joined, copy), first)

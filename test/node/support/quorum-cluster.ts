@@ -1,6 +1,21 @@
 // Nodes with quorum data under the simulator: registers, and a set with its size counted beside it.
 
-import { addWinsSet, type Edit, lwwRegister, type Machine, ok, orMap, type ProtocolEffect, type ProtocolEvent, pnCounter, type QuorumOptions, quorum, randomInt, register, struct } from 'meldkit' // biome-ignore format: one line
+import {
+  addWinsSet,
+  type Edit,
+  lwwRegister,
+  type Machine,
+  ok,
+  orMap,
+  type ProtocolEffect,
+  type ProtocolEvent,
+  pnCounter,
+  type QuorumOptions,
+  quorum,
+  randomInt,
+  register,
+  struct,
+} from 'meldkit'
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { ChangeFilter } from '../../../src/node/change-filter'
@@ -137,7 +152,15 @@ function toldOf(event: Event, state: NodeState, first: readonly string[] | undef
   return { kind: 'connected', peer: event.members[0] ?? state.self, wallMs, monotonicMs, random }
 }
 
-const changes = [[['n4'], []], [['n5'], ['n1']], [[], ['n2']], [['n4', 'n5'], ['n1', 'n2']]] as const // biome-ignore format: one line
+const changes = [
+  [['n4'], []],
+  [['n5'], ['n1']],
+  [[], ['n2']],
+  [
+    ['n4', 'n5'],
+    ['n1', 'n2'],
+  ],
+] as const
 
 export function quorumCluster(
   name: string,
@@ -172,7 +195,8 @@ export function quorumCluster(
       operation(request) {
         if ('remove' in request) return { name: 'members' }
         const { key } = request
-        if (request.key === 'tally' || request.key === 'ledger') return request.add === undefined ? { name: 'look', key } : { name: 'add', key, input: request.add } // biome-ignore format: one line
+        if (request.key === 'tally' || request.key === 'ledger')
+          return request.add === undefined ? { name: 'look', key } : { name: 'add', key, input: request.add }
         const { write } = request as { readonly write?: number }
         return write === undefined ? { name: 'read', key } : { name: 'write', key, input: write }
       },

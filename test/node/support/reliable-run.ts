@@ -1,5 +1,5 @@
-// A run of servers, clients and tabs whose connections break while they write, and come back. A seed is a schedule. In the end all must have
-// the same, each change once, without anybody having to ask twice; and then there is silence.
+// A run of servers, clients and tabs whose connections break while they write, and come back. A seed is a schedule. In
+// the end all must have the same, each change once, without anybody having to ask twice; and then there is silence.
 
 import {
   addWinsSet,
@@ -159,9 +159,15 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       }
     }
     const request = { kind: 'change', of, recipe } as const
-    const effects = net.happen(name, { kind: 'request', operation: operationId('user', made.length + 1), request, isRetry: false } as never) // biome-ignore format: one line
+    const effects = net.happen(name, {
+      kind: 'request',
+      operation: operationId('user', made.length + 1),
+      request,
+      isRetry: false,
+    } as never)
     const reply = effects.find(effect => effect.kind === 'reply')
-    const operation = reply?.outcome.kind === 'ok' && reply.outcome.value.kind === 'changed' ? reply.outcome.value.operation : undefined // biome-ignore format: one line
+    const operation =
+      reply?.outcome.kind === 'ok' && reply.outcome.value.kind === 'changed' ? reply.outcome.value.operation : undefined
     if (operation === undefined) return
     const { replica: id, number } = operationIdParts(operation)
     made.push({ by: name, of, dot: [replicaId(id), number], operation, what, word, isSure: true })

@@ -44,7 +44,10 @@ const losing = { forgetfulNodes: 1, coreNodes: 16, mayBeUnknown: true, durationM
 /** The storage reports the loss, so the promise holds under all other faults. */
 export const truncatedLog = { ...losing, faults: [...usualFaults, 'truncated-log'] } as const
 /** Only the others can tell, so they must be reachable when the member starts. */
-export const silentLoss = { ...losing, faults: [...dataLossFaults, 'duplication', 'reordering', 'retry', 'abandon', 'drift'] } as const // biome-ignore format: one line
+export const silentLoss = {
+  ...losing,
+  faults: [...dataLossFaults, 'duplication', 'reordering', 'retry', 'abandon', 'drift'],
+} as const
 const falseAlarm = ({ voting }: NodeState) => (voting.lost.size > 0 ? 'a crash was taken for a loss' : undefined)
 
 /** Four clients without a vote, and three members, all of which change one register. */
@@ -60,7 +63,14 @@ export const contendedStrong: ClusterOptions = {
 }
 
 /** Some may only read, and one of them tries to write all the same. What it asks for again is unknown to it. */
-const guardedFaults = { nodes: 7, members: guardedMembers, coreNodes: 16, mayBeUnknown: true, timeoutMs: 3000, faults: stayingFaults } as const // biome-ignore format: one line
+const guardedFaults = {
+  nodes: 7,
+  members: guardedMembers,
+  coreNodes: 16,
+  mayBeUnknown: true,
+  timeoutMs: 3000,
+  faults: stayingFaults,
+} as const
 export const guardedStrong: ClusterOptions = {
   ...guardedFaults,
   kinds: ['strong'],
@@ -98,19 +108,75 @@ export const guardedQuorum: QuorumClusterOptions = {
 /** Eventual, causal and strong data with receipts and transactions. */
 const nodeScenarios: readonly Row<ClusterOptions>[] = [
   { name: 'strong data', share: 2.2, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...impatient },
-  { name: 'strong data whose members leave without notice', share: 4.1, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...abandoned }, // biome-ignore format: one line
-  { name: 'strong data that many clients change', share: 0.3, judged: ['strong', 'checkLinearizable'], ...contendedStrong }, // biome-ignore format: one line
-  { name: 'strong data of a member that loses data', share: 1.4, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...silentLoss }, // biome-ignore format: one line
-  { name: 'strong data of a member whose log is truncated', share: 0.6, judged: ['strong', 'checkLinearizable'], kinds: ['strong'], ...truncatedLog }, // biome-ignore format: one line
-  { name: 'a strong map that members and clients change', share: 0.3, ...contendedStrong, isContended: false, hasMap: true }, // biome-ignore format: one line
-  { name: 'a strong map whose members change', share: 0.3, ...memberScenario, operations: 14, mayBeUnknown: true, hasMap: true }, // biome-ignore format: one line
+  {
+    name: 'strong data whose members leave without notice',
+    share: 4.1,
+    judged: ['strong', 'checkLinearizable'],
+    kinds: ['strong'],
+    ...abandoned,
+  },
+  {
+    name: 'strong data that many clients change',
+    share: 0.3,
+    judged: ['strong', 'checkLinearizable'],
+    ...contendedStrong,
+  },
+  {
+    name: 'strong data of a member that loses data',
+    share: 1.4,
+    judged: ['strong', 'checkLinearizable'],
+    kinds: ['strong'],
+    ...silentLoss,
+  },
+  {
+    name: 'strong data of a member whose log is truncated',
+    share: 0.6,
+    judged: ['strong', 'checkLinearizable'],
+    kinds: ['strong'],
+    ...truncatedLog,
+  },
+  {
+    name: 'a strong map that members and clients change',
+    share: 0.3,
+    ...contendedStrong,
+    isContended: false,
+    hasMap: true,
+  },
+  {
+    name: 'a strong map whose members change',
+    share: 0.3,
+    ...memberScenario,
+    operations: 14,
+    mayBeUnknown: true,
+    hasMap: true,
+  },
   { name: 'a strong map of a member that loses data', share: 0.2, kinds: ['strong'], ...silentLoss, hasMap: true },
-  { name: 'a strong map of a member whose log is truncated', share: 0.2, kinds: ['strong'], ...truncatedLog, hasMap: true }, // biome-ignore format: one line
+  {
+    name: 'a strong map of a member whose log is truncated',
+    share: 0.2,
+    kinds: ['strong'],
+    ...truncatedLog,
+    hasMap: true,
+  },
   { name: 'two members of which one loses data', share: 0.2, kinds: ['strong'], ...silentLoss, nodes: 2 },
-  { name: 'five members of which two have truncated logs', share: 0.2, kinds: ['strong'], ...truncatedLog, nodes: 5, forgetfulNodes: 2, faults: ['truncated-log', 'partition', 'delay', 'loss', 'retry', 'abandon'] }, // biome-ignore format: one line
+  {
+    name: 'five members of which two have truncated logs',
+    share: 0.2,
+    kinds: ['strong'],
+    ...truncatedLog,
+    nodes: 5,
+    forgetfulNodes: 2,
+    faults: ['truncated-log', 'partition', 'delay', 'loss', 'retry', 'abandon'],
+  },
   { name: 'members that crash and lose nothing', share: 0.2, kinds: ['strong'], forgetfulNodes: 3, wrong: falseAlarm },
   { name: 'all data', share: 2 },
-  { name: 'data of nodes that leave, join and forget', share: 2, kinds: ['eventual', 'causal'], faults: allFaults, isRisky: true }, // biome-ignore format: one line
+  {
+    name: 'data of nodes that leave, join and forget',
+    share: 2,
+    kinds: ['eventual', 'causal'],
+    faults: allFaults,
+    isRisky: true,
+  },
   { name: 'data whose writers are handed over', share: 1, kinds: ['eventual', 'causal'], parts: { machine: handing } },
   { name: 'members that change', share: 1, mayStall: true, ...memberScenario },
   { name: 'strong data that some may only read', share: 0.6, ...guardedStrong },
@@ -122,37 +188,127 @@ const nodeScenarios: readonly Row<ClusterOptions>[] = [
 const weakScenarios: readonly Row<WeakClusterOptions>[] = [
   { name: 'weak data', share: 5, judged: ['weak', 'checkWeak'], faults: allFaults },
   // Not those after which the one in the middle is gone for good.
-  { name: 'weak data that are passed on', share: 1, judged: ['weak', 'checkWeak'], isStar: true, faults: [...usualFaults, 'join', 'amnesia-same-id'] }, // biome-ignore format: one line
+  {
+    name: 'weak data that are passed on',
+    share: 1,
+    judged: ['weak', 'checkWeak'],
+    isStar: true,
+    faults: [...usualFaults, 'join', 'amnesia-same-id'],
+  },
   { name: 'weak values that expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, ...strict },
-  { name: 'weak values that are forwarded and expire', share: 0.5, judged: ['weak', 'checkWeak'], age: weakAge, isStar: true, ...strict }, // biome-ignore format: one line
+  {
+    name: 'weak values that are forwarded and expire',
+    share: 0.5,
+    judged: ['weak', 'checkWeak'],
+    age: weakAge,
+    isStar: true,
+    ...strict,
+  },
 ]
 
 /** Data that are at hand, as clients see them who go from node to node. */
 const clientScenarios: readonly Row<ClientOptions>[] = [
-  { name: 'eventual data', share: 6.2, judged: ['eventual', 'checkConvergence', 'checkAcknowledged'], of: 'eventual', judge: judges.eventual, faults: stayingFaults }, // biome-ignore format: one line
-  { name: 'eventual data whose disks are lost', share: 4.5, judged: ['eventual', 'checkConvergence'], of: 'eventual', judge: convergence, faults: allFaults }, // biome-ignore format: one line
-  { name: 'causal data', share: 6, judged: ['causal', 'checkCausalDots'], of: 'causal', judge: judges.causal, mayStall: true, faults: allFaults }, // biome-ignore format: one line
+  {
+    name: 'eventual data',
+    share: 6.2,
+    judged: ['eventual', 'checkConvergence', 'checkAcknowledged'],
+    of: 'eventual',
+    judge: judges.eventual,
+    faults: stayingFaults,
+  },
+  {
+    name: 'eventual data whose disks are lost',
+    share: 4.5,
+    judged: ['eventual', 'checkConvergence'],
+    of: 'eventual',
+    judge: convergence,
+    faults: allFaults,
+  },
+  {
+    name: 'causal data',
+    share: 6,
+    judged: ['causal', 'checkCausalDots'],
+    of: 'causal',
+    judge: judges.causal,
+    mayStall: true,
+    faults: allFaults,
+  },
   // What a token says holds whatever disks forget.
-  { name: 'session data', share: 6, judged: ['session', 'checkSessions'], of: 'session', judge: judges.session, mayStall: true, faults: allFaults }, // biome-ignore format: one line
-  { name: 'bounded data', share: 5.2, judged: ['bounded', 'checkTimeStaleness'], age: boundedAge, of: 'bounded', judge: judges.bounded, mayStall: true, faults: rememberingFaults }, // biome-ignore format: one line
+  {
+    name: 'session data',
+    share: 6,
+    judged: ['session', 'checkSessions'],
+    of: 'session',
+    judge: judges.session,
+    mayStall: true,
+    faults: allFaults,
+  },
+  {
+    name: 'bounded data',
+    share: 5.2,
+    judged: ['bounded', 'checkTimeStaleness'],
+    age: boundedAge,
+    of: 'bounded',
+    judge: judges.bounded,
+    mayStall: true,
+    faults: rememberingFaults,
+  },
 ]
 
 const keyed = { kinds: ['keyed'], operations: 14 } as const
 
 const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
   { name: 'quorum data', share: 2, judged: ['quorum', 'checkRegular'], ...impatient },
-  { name: 'quorum data whose members leave without notice', share: 3.8, judged: ['quorum', 'checkRegular'], ...abandoned }, // biome-ignore format: one line
-  { name: 'quorum data of one and all', share: 1, judged: ['quorum', 'checkRegular'], declared: { read: 1, write: 'all' }, coreNodes: 3 }, // biome-ignore format: one line
-  { name: 'quorum data that are asked until they answer', share: 1, judged: ['quorum', 'checkRegular'], declared: { otherwise: 'queue' } }, // biome-ignore format: one line
-  { name: 'quorum registers, linearizable by awaited repair', share: 1, kinds: ['register'], declared: { repair: 'awaited' }, check: checkRegister }, // biome-ignore format: one line
+  {
+    name: 'quorum data whose members leave without notice',
+    share: 3.8,
+    judged: ['quorum', 'checkRegular'],
+    ...abandoned,
+  },
+  {
+    name: 'quorum data of one and all',
+    share: 1,
+    judged: ['quorum', 'checkRegular'],
+    declared: { read: 1, write: 'all' },
+    coreNodes: 3,
+  },
+  {
+    name: 'quorum data that are asked until they answer',
+    share: 1,
+    judged: ['quorum', 'checkRegular'],
+    declared: { otherwise: 'queue' },
+  },
+  {
+    name: 'quorum registers, linearizable by awaited repair',
+    share: 1,
+    kinds: ['register'],
+    declared: { repair: 'awaited' },
+    check: checkRegister,
+  },
   { name: 'quorum data of a member that loses data', share: 1.4, judged: ['quorum', 'checkRegular'], ...silentLoss },
-  { name: 'quorum data of a member whose log is truncated', share: 0.4, judged: ['quorum', 'checkRegular'], ...truncatedLog }, // biome-ignore format: one line
-  { name: 'quorum data of one and all, of a member that loses data', share: 0.2, declared: { read: 1, write: 'all' }, ...silentLoss }, // biome-ignore format: one line
+  {
+    name: 'quorum data of a member whose log is truncated',
+    share: 0.4,
+    judged: ['quorum', 'checkRegular'],
+    ...truncatedLog,
+  },
+  {
+    name: 'quorum data of one and all, of a member that loses data',
+    share: 0.2,
+    declared: { read: 1, write: 'all' },
+    ...silentLoss,
+  },
   { name: 'quorum data of members that change', share: 0.8, ...quorumMembers },
   { name: 'quorum data that some may only read', share: 0.6, ...guardedQuorum },
   { name: 'quorum maps', share: 0.2, ...impatient, ...keyed },
   { name: 'quorum maps with awaited repair, which some may only read', share: 0.1, ...guardedQuorum, ...keyed },
-  { name: 'quorum maps of a member that loses data', share: 0.1, declared: { repair: 'awaited' }, ...silentLoss, ...keyed }, // biome-ignore format: one line
+  {
+    name: 'quorum maps of a member that loses data',
+    share: 0.1,
+    declared: { repair: 'awaited' },
+    ...silentLoss,
+    ...keyed,
+  },
   { name: 'quorum maps of members that change', share: 0.1, ...quorumMembers, kinds: ['keyed', 'keyed', 'members'] },
 ]
 
@@ -160,7 +316,14 @@ const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
 const permissionScenarios: readonly Row<PermissionOptions>[] = [
   { name: 'permissions', share: 1.2, judged: ['permissions', 'forbiddenAt', 'lackingIn'], faults: stayingFaults },
   // Of who leaves for good nobody knows whether it still tells others what it has.
-  { name: 'permissions of nodes that leave, join and forget', share: 1.2, judged: ['permissions', 'forbiddenAt'], faults: allFaults, isRisky: true, mayStall: true }, // biome-ignore format: one line
+  {
+    name: 'permissions of nodes that leave, join and forget',
+    share: 1.2,
+    judged: ['permissions', 'forbiddenAt'],
+    faults: allFaults,
+    isRisky: true,
+    mayStall: true,
+  },
 ]
 
 /** Ages that nodes tell, judged by somebody who knows what each had at every moment. */
@@ -199,12 +362,20 @@ export interface TriedScenario extends About {
 const triedBy = <Options>(
   file: string,
   cluster: (name: string, about: Options) => AnyScenario,
-  rows: readonly Row<Options>[], // biome-ignore format: one line
+  rows: readonly Row<Options>[],
 ) =>
   rows.map((about): TriedScenario => {
     const { name, share, judged, age, mayStall } = about
     const scenario = cluster(name, about)
-    return { name, share, scenario, file, ...(judged && { judged }), ...(age && { age }), ...(mayStall && { mayStall }) } // biome-ignore format: one line
+    return {
+      name,
+      share,
+      scenario,
+      file,
+      ...(judged && { judged }),
+      ...(age && { age }),
+      ...(mayStall && { mayStall }),
+    }
   })
 
 /** All scenarios of whole nodes. */

@@ -34,7 +34,10 @@ type Request =
   | { readonly leave: WeakName }
   | { readonly read: WeakName; readonly of: string }
 
-/** The faults that hold no message back: then nothing of `spot` is seen after so long, by clocks that are off by a fifth. */
+/**
+ * The faults that hold no message back: then nothing of `spot` is seen after so long, by clocks that are off by a
+ * fifth.
+ */
 const strictFaults: readonly FaultKind[] = allFaults.filter(
   kind => !['reordering', 'delay', 'clog', 'swizzle-clog', 'pause', 'slow'].includes(kind),
 )
@@ -143,7 +146,10 @@ function weakNode(
       if ('read' in request) {
         const at = data.findIndex(({ name }) => name === request.read)
         const slots = shown(next, at)
-        const slot = request.read === 'slide' ? latestOf(slots, undefined) : slots.find(({ writer }) => writer === request.of)?.content // biome-ignore format: one line
+        const slot =
+          request.read === 'slide'
+            ? latestOf(slots, undefined)
+            : slots.find(({ writer }) => writer === request.of)?.content
         effects.push({ kind: 'reply', operation, outcome: ok(numberIn(slot)) })
       }
       return { state: { ...next, wrong: wrong ?? ownWrong(request, next, id) }, effects }
@@ -231,7 +237,12 @@ export function weakCluster(
       const seen = history.filter(({ name: of }) => of === 'read' || of === 'write')
       const all = checkWeak(seen)
       // What is repeated is shown as long as its writer lives.
-      return all.kind === 'ok' ? checkWeak(seen.filter(({ key }) => key === 'spot'), { expiresAfter: goneMs * 1000 }) : all // biome-ignore format: one line
+      return all.kind === 'ok'
+        ? checkWeak(
+            seen.filter(({ key }) => key === 'spot'),
+            { expiresAfter: goneMs * 1000 },
+          )
+        : all
     },
     settled: lacking,
   }

@@ -31,7 +31,10 @@ const gained = (before: Counts, after: Counts): string[] =>
 
 export class Editor {
   private tokens = 0
-  /** The users and classes with an undo that also reverted steps without a visible effect. Its redo repeats them as one change. */
+  /**
+   * The users and classes with an undo that also reverted steps without a visible effect. Its redo repeats them as one
+   * change.
+   */
   private readonly skippers = new Set<string>()
   private readonly usedDigits = new Set<string>()
 

@@ -154,7 +154,8 @@ export class Facts {
     const repeated = (change.reverts ?? []).flatMap(({ effects }) =>
       effects.flatMap(({ field, adds }) => adds.flatMap(token => creators.get(keyOf(field, token)) ?? [])),
     )
-    // A change that had removed a rejected write cannot be undone, even if a concurrent write hides what the undo restores.
+    // A change that had removed a rejected write cannot be undone, even if a concurrent write hides what the undo
+    // restores.
     const hidden = (change.reverts ?? [])
       .flatMap(({ effects }) => effects)
       .flatMap(({ field, removes }) => removes.flatMap(token => creators.get(keyOf(field, token)) ?? []))
@@ -173,7 +174,8 @@ export class Facts {
         )
         .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule)),
     )
-    // An edit keeps a row that was deleted concurrently. The next edit replaces its mark, and an undo would restore that mark.
+    // An edit keeps a row that was deleted concurrently. The next edit replaces its mark, and an undo would restore
+    // that mark.
     const keepers = (change.reverts ?? []).flatMap(({ effects, number }) =>
       effects
         .flatMap(({ field, touches }) =>
@@ -210,7 +212,10 @@ export class Facts {
     return this.changesThat('touches', field, title).filter(({ effects }) => effects.some(isBlind))
   }
 
-  /** Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the token. */
+  /**
+   * Returns true if an undo may have reverted the change while another store's removal or winning write was hiding the
+   * token.
+   */
   mayBeUndoneUnseen(change: Change, field: string, token: string): boolean {
     const slotOf = ({ effects }: Change) =>
       effects.find(effect => effect.field === field && effect.adds.length > 0)?.slot
@@ -245,8 +250,8 @@ export class Facts {
   }
 
   /**
-   * The limit "A fast clock wins conflicts": the server has lowered the stamp of a restored value. Either that value is the token, or it
-   * had only outranked the token, which another store wrote.
+   * The limit "A fast clock wins conflicts": the server has lowered the stamp of a restored value. Either that value is
+   * the token, or it had only outranked the token, which another store wrote.
    */
   mayPickOtherWinner({ reverts, life }: Change, field: string, token: string): boolean {
     const isFast = this.schedule.users.some(({ name, aheadMs }) => name === life.user && aheadMs > 0)
@@ -279,14 +284,17 @@ export class Facts {
     return this.schedule.users.some(({ name }) => !this.mayRestore(change, name))
   }
 
-  /** A client with a `read` list restores dots without knowing which hidden fields they wrote, so their receipts may be `unknown`. */
+  /**
+   * A client with a `read` list restores dots without knowing which hidden fields they wrote, so their receipts may be
+   * `unknown`.
+   */
   hasReadLists(): boolean {
     return this.schedule.hasRows || this.history.grants.some(({ role }) => role.read !== undefined)
   }
 
   /**
-   * The exception "A restored server decides differently about a change": it had accepted another lost change to one of these fields,
-   * and has now rejected that for lack of permission. A single server must have warned.
+   * The exception "A restored server decides differently about a change": it had accepted another lost change to one of
+   * these fields, and has now rejected that for lack of permission. A single server must have warned.
    */
   sharesDisputedField(change: Change): boolean {
     const sharesField = (other: Change): boolean =>
@@ -311,8 +319,8 @@ export class Facts {
   }
 
   /**
-   * Returns true if a change was accepted, lost and rejected, and a backup without that void was then restored. The accepted form
-   * returns from the backup, or from another user who has received it.
+   * Returns true if a change was accepted, lost and rejected, and a backup without that void was then restored. The
+   * accepted form returns from the backup, or from another user who has received it.
    */
   private isRevivedByBackup(change: Change): boolean {
     const failedMs = change.answers.find(({ kind }) => kind === 'failed')?.atMs ?? Number.NaN
@@ -328,8 +336,8 @@ export class Facts {
   }
 
   /**
-   * Returns true if a change that a rule forbids alone was accepted only after the server lost its disk or restored a backup. The server
-   * may have rejected it before, without its author's knowledge.
+   * Returns true if a change that a rule forbids alone was accepted only after the server lost its disk or restored a
+   * backup. The server may have rejected it before, without its author's knowledge.
    */
   private isAcceptedOnSecondTry(change: Change): boolean {
     const acceptedMs = acceptedMsOf(change)
@@ -339,7 +347,10 @@ export class Facts {
     )
   }
 
-  /** The limit "A restored change keeps its accepted form": the server had lost it, and a change to the token that it has now rejected. */
+  /**
+   * The limit "A restored change keeps its accepted form": the server had lost it, and a change to the token that it
+   * has now rejected.
+   */
   isRestoredOnOverturned(change: Change, field: string, token: string): boolean {
     const acceptedMs = acceptedMsOf(change)
     const earlier = (['adds', 'removes'] as const).flatMap(verb => this.changesThat(verb, field, token))
@@ -357,8 +368,9 @@ export class Facts {
       (change.isReportedDropped ? undefined : change.rejection?.atMs)
     const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
-    // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the server has warned of a
-    // loss and named a dispute, or if it was allowed until the loss and the warning names its field.
+    // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the
+    // server has warned of a loss and named a dispute, or if it was allowed until the loss and the warning names its
+    // field.
     const wasAllowed = (untilMs: number): boolean =>
       change.effects.every(({ field, adds }) =>
         adds.every(token => this.changesThat('adds', field, token).length > 1),
@@ -372,7 +384,10 @@ export class Facts {
     )
   }
 
-  /** The limit that a relay server restores nothing of a lost change, after 30 s, if the user may restore only a part of it. */
+  /**
+   * The limit that a relay server restores nothing of a lost change, after 30 s, if the user may restore only a part of
+   * it.
+   */
   isRepairRefused(lost: Change, user: string, untilMs: number): boolean {
     const { topology, hasRows } = this.schedule
     // An edge can also lose what its server has saved.
@@ -411,8 +426,8 @@ export class Facts {
   }
 
   /**
-   * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt: it empties the
-   * store, or restores several entries under one writer.
+   * A custom dot store without `isRegister` keeps entries in doubt (docs/write-a-type.md). An undo raises that doubt:
+   * it empties the store, or restores several entries under one writer.
    */
   mayLookLikeLog(field: string): boolean {
     const isUndo = ({ reverts, effects }: Change): boolean => !!reverts && effects.some(each => each.field === field)
@@ -430,7 +445,10 @@ export class Facts {
     return (!isNamed || operation.includes('~')) && rolesOf(this.history, life.user, atMs).some(isReader)
   }
 
-  /** The limit "A backup can forget a void, and a tab may then resubmit that change successfully". The backup may also hold it. */
+  /**
+   * The limit "A backup can forget a void, and a tab may then resubmit that change successfully". The backup may also
+   * hold it.
+   */
   mayForgetVoid(change: Change): boolean {
     const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.life.user && tabs > 1)
     const isForgotten = this.lossesOf(change).some(({ isCrash }) => !isCrash)

@@ -37,7 +37,10 @@ class Oracle {
     }
   }
 
-  /** Each undo of a concurrent reset adds its amount again. A digit holds only two, so three read as -2 and a carry into the next. */
+  /**
+   * Each undo of a concurrent reset adds its amount again. A digit holds only two, so three read as -2 and a carry into
+   * the next.
+   */
   private withoutCarries(field: string, shown: Counts): Counts {
     const counts = new Map(shown)
     for (const [token, count] of shown) {
@@ -62,7 +65,8 @@ class Oracle {
         !history.parents.has(keyOf(field, token)),
     )
     const writerOf = (token: string) => history.creators.get(keyOf(field, token))?.life
-    // The exception "A client has inserted next to content that the server refuses". The insertions of each store still keep their order.
+    // The exception "A client has inserted next to content that the server refuses". The insertions of each store still
+    // keep their order.
     const groups = facts.isReportedMoved(field)
       ? [...new Set(plain.map(writerOf))].map(life => plain.filter(token => (writerOf(token) ?? life) === life))
       : [plain]
@@ -126,7 +130,8 @@ class Oracle {
       return 'open'
     }
     const isDurable = facts.isDurable(change)
-    // Without an edge, the first answer would have been final. A partial repair makes the receipts of all its changes `unknown`.
+    // Without an edge, the first answer would have been final. A partial repair makes the receipts of all its changes
+    // `unknown`.
     const mayBeUnknown =
       answers.length > 0 || facts.hasReadLists() || (!change.life.survives && facts.hasWarnedOfLoss())
     const isAnswered =
@@ -195,7 +200,10 @@ class Oracle {
     )
   }
 
-  /** The exception "A change edits a list item whose deletion and restoring undo are both rejected", if another store has edited it. */
+  /**
+   * The exception "A change edits a list item whose deletion and restoring undo are both rejected", if another store
+   * has edited it.
+   */
   private editsOutdatedCopy({ effects, number, life }: Change): boolean {
     const { facts } = this
     const isVoidUndo = (other: Change): boolean =>
@@ -214,8 +222,9 @@ class Oracle {
   }
 
   /**
-   * The exception "A client of an edge server reaches the central one directly, and passes on another user's provisional change".
-   * It covers edits of that change's content, and of what its writer added between it and the edit.
+   * The exception "A client of an edge server reaches the central one directly, and passes on another user's
+   * provisional change". It covers edits of that change's content, and of what its writer added between it and the
+   * edit.
    */
   private editsRefused({ effects, life, atMs }: Change, failedMs: number): boolean {
     const { facts, history } = this
@@ -243,7 +252,10 @@ class Oracle {
     )
   }
 
-  /** The exception "A user who may write nothing sends changes that were made under another replica name", for edits of their content. */
+  /**
+   * The exception "A user who may write nothing sends changes that were made under another replica name", for edits of
+   * their content.
+   */
   private editsDropped({ effects, life, atMs }: Change): boolean {
     const { facts, history } = this
     const mayBeDropped = (creator: Change | undefined): boolean =>
@@ -267,7 +279,10 @@ class Oracle {
     )
   }
 
-  /** The same exception, for an edit that replaces a lost element or the mark of a lost edit, or inserts next to lost, deleted text. */
+  /**
+   * The same exception, for an edit that replaces a lost element or the mark of a lost edit, or inserts next to lost,
+   * deleted text.
+   */
   private followsLostEdit({ effects, number, life }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const lost = history.changes.filter(other => other.number < number && facts.lossesOf(other).length > 0)
@@ -276,7 +291,8 @@ class Oracle {
         other.touches.some(token => touches.includes(token)) ||
         other.adds.some(token => adds.includes(token) || removes.includes(token)) ||
         (facts.isSequence(field) && other.adds.length > 0)
-      // The server cannot name a field that no client has shown it. The receipt of the lost change then reports the loss.
+      // The server cannot name a field that no client has shown it. The receipt of the lost change then reports the
+      // loss.
       const wasMissing = (other: Change): boolean =>
         (!this.isSure(other) && (facts.isReportedIncomplete(field) || other.isReportedLost === true)) ||
         facts.isRepairRefused(other, life.user, failedMs)
@@ -301,8 +317,8 @@ class Oracle {
   }
 
   /**
-   * The exception "A restored server decides differently", for an edit of what the overturned change had written or removed, or of its
-   * counter. The client then vetoes edits of other lost content too, so their reason names no loss.
+   * The exception "A restored server decides differently", for an edit of what the overturned change had written or
+   * removed, or of its counter. The client then vetoes edits of other lost content too, so their reason names no loss.
    */
   private followsOverturned(change: Change, failedMs: number): boolean {
     const { facts, history } = this
@@ -445,8 +461,8 @@ class Oracle {
   }
 
   /**
-   * Returns true if `later` removes what `earlier` wrote to a field, or a void write that replaced that. The later writes of the
-   * same store count too, because they arrive after it.
+   * Returns true if `later` removes what `earlier` wrote to a field, or a void write that replaced that. The later
+   * writes of the same store count too, because they arrive after it.
    */
   private isReplacedBy(earlier: Change, later: Change, field: string): boolean {
     const found = new Set([earlier])
@@ -488,7 +504,10 @@ class Oracle {
     )
   }
 
-  /** Returns true if an undo reverts a write that repeats another store's value, and a void change had replaced that store's write. */
+  /**
+   * Returns true if an undo reverts a write that repeats another store's value, and a void change had replaced that
+   * store's write.
+   */
   private undoesOnlyRepeat(field: string, token: string, { reverts, number, life }: Change): boolean {
     const { facts, history } = this
     const creator = history.creators.get(keyOf(field, token))

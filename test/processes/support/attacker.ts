@@ -1,4 +1,5 @@
-// A peer that speaks the protocol as far as it likes: a bare socket, frames of its own making, and ears for what is answered.
+// A peer that speaks the protocol as far as it likes: a bare socket, frames of its own making, and ears for what is
+// answered.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'

@@ -1,4 +1,5 @@
-// Makes one file of a program of these tests, which Node can start: below the project, so that packages are found from there.
+// Makes one file of a program of these tests, which Node can start: below the project, so that packages are found from
+// there.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// What must hold after a round: the same checkers that the simulated nodes are put to, over what real processes were told.
+// What must hold after a round: the same checkers that the simulated nodes are put to, over what real processes were
+// told.
 
 import {
   casRegisterModel,

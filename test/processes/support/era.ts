@@ -147,7 +147,8 @@ async function replaced(era: Era): Promise<readonly string[]> {
     for (;;) {
       const answer = await cluster.get(left[0] as string)?.ask(order)
       if (answer?.outcome === 'ok') return undefined
-      // Where many write, a register may be too busy to be carried over; that nobody can say so far is an honest answer. Then they stop.
+      // Where many write, a register may be too busy to be carried over; that nobody can say so far is an honest
+      // answer. Then they stop.
       if (performance.now() - start > calmMsMax) isOver.now = true
       if (performance.now() - start > 2 * calmMsMax) return `members: ${answer?.outcome} ${answer?.reason}`
     }

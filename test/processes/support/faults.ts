@@ -11,8 +11,8 @@ export type Fault =
 export const roundMs = 1500
 
 /**
- * One, two or all processes are killed, and links are cut one way or both, before or after. Now and then a process is cut off before
- * it is killed, so that what it promised is on its disk alone.
+ * One, two or all processes are killed, and links are cut one way or both, before or after. Now and then a process is
+ * cut off before it is killed, so that what it promised is on its disk alone.
  */
 export function faultsOf(dice: Dice, names: readonly string[], isPowerCut = false): readonly Fault[] {
   const pick = (from: readonly string[]): string => from[dice(from.length)] as string

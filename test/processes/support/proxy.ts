@@ -1,4 +1,5 @@
-// A proxy between two processes that can be slow, or cut: one way or both, silently, as a network does it, or by closing what is open.
+// A proxy between two processes that can be slow, or cut: one way or both, silently, as a network does it, or by
+// closing what is open.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 

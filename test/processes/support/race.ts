@@ -17,7 +17,10 @@ const deadline = '60s'
 
 type Shop = Store<typeof schema>
 
-/** The state is the ticket that has the seat. `buy` returns whether its ticket has it. `change` may be repeated, and `buy` may not. */
+/**
+ * The state is the ticket that has the seat. `buy` returns whether its ticket has it. `change` may be repeated, and
+ * `buy` may not.
+ */
 const seatModel: Model<unknown> = {
   name: 'seat',
   initial: null,

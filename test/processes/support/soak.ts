@@ -1,5 +1,5 @@
-// `npm run soak:processes -- --rounds 200` or `-- --minutes 10`: the rounds of `rounds.test.ts`, for longer. Ends with 1 when a check
-// says that something is wrong, and then with what happened.
+// `npm run soak:processes -- --rounds 200` or `-- --minutes 10`: the rounds of `rounds.test.ts`, for longer. Ends with
+// 1 when a check says that something is wrong, and then with what happened.
 
 import { parseArgs } from 'node:util'
 import { program } from './bundle'

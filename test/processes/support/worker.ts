@@ -1,4 +1,5 @@
-// One process with a store: opens it, carries out what the parent orders, looks at every batch, and is killed at any moment.
+// One process with a store: opens it, carries out what the parent orders, looks at every batch, and is killed at any
+// moment.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'

@@ -42,7 +42,10 @@ export interface AbdMutant {
   readonly isLong?: true
 }
 
-/** An operation that hears other things than were said, or asks for other things than it should. `memory` lasts for one attempt. */
+/**
+ * An operation that hears other things than were said, or asks for other things than it should. `memory` lasts for one
+ * attempt.
+ */
 interface Bend<Memory> {
   readonly start: Memory
   readonly hear?: (memory: Memory, event: Event, phase: 'new' | 'query' | 'store' | 'done') => readonly [Memory, Event]

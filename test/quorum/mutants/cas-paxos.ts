@@ -1,5 +1,5 @@
-// Mistakes that people make with CASPaxos, each in one part of the cluster, with the mean number of schedules that showed it
-// elsewhere (`known`, if anybody counted) and how many schedules must suffice here.
+// Mistakes that people make with CASPaxos, each in one part of the cluster, with the mean number of schedules that
+// showed it elsewhere (`known`, if anybody counted) and how many schedules must suffice here.
 
 import { ok } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'

@@ -1,4 +1,5 @@
-// Rendezvous hashing with zones as its definition says, sorting everything; and with the mistakes that people make in it.
+// Rendezvous hashing with zones as its definition says, sorting everything; and with the mistakes that people make in
+// it.
 
 import { ln, type PlacementMember } from 'meldkit'
 import { keyHash, pairHash } from '../../../src/quorum/systems/key-hash'

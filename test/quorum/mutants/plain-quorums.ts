@@ -1,5 +1,5 @@
-// Mistakes with plain quorum reads and writes, and promises that they do not keep; with the mean number of schedules that showed
-// them elsewhere.
+// Mistakes with plain quorum reads and writes, and promises that they do not keep; with the mean number of schedules
+// that showed them elsewhere.
 
 import { isDeep } from '../../support/depth'
 import { isLinearizable, isMonotonic } from '../support/plain-checks'

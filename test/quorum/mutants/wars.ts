@@ -1,5 +1,5 @@
-// The model of writes, acknowledgements, requests and responses as its paper tells it: one t at a time, every reply looked at. And
-// the mistakes that people make in it.
+// The model of writes, acknowledgements, requests and responses as its paper tells it: one t at a time, every reply
+// looked at. And the mistakes that people make in it.
 
 export interface NaiveWays {
   readonly write: number

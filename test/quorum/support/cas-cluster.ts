@@ -49,7 +49,14 @@ export interface CasClusterOptions {
   readonly clients?: number
 }
 
-type Stepped = HostState<AcceptorState<Cas>, Request, CasAnswer<number, unknown>, AcceptorAsk<Cas>, AcceptorAnswer<Cas>, CasHint<number>> // biome-ignore format: one line
+type Stepped = HostState<
+  AcceptorState<Cas>,
+  Request,
+  CasAnswer<number, unknown>,
+  AcceptorAsk<Cas>,
+  AcceptorAnswer<Cas>,
+  CasHint<number>
+>
 type Message = HostMessage<AcceptorAsk<Cas>, AcceptorAnswer<Cas>>
 export type CasScenario = Scenario<Stepped, Message, Request, unknown, AcceptorState<Cas>>
 

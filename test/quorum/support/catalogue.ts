@@ -151,10 +151,11 @@ export const mistakes: readonly Mistake[] = [
 export const reachedMin = 20
 
 /**
- * What protocols of quorum/ note and what can be watched from outside (`watched.ts`), but for what cannot be reached in these scenarios:
- * 'other epoch' and 'replica in a later epoch', as operations here begin anew in the later one; 'not durable yet', as all replicas are
- * durable; 'stand-in asked', as only sloppy reads do, which promise nothing; 'impossible early', as only refusals lead to it; those of
- * hedging, which is no protocol. Tests with messages by hand reach them.
+ * What protocols of quorum/ note and what can be watched from outside (`watched.ts`), but for what cannot be reached in
+ * these scenarios: 'other epoch' and 'replica in a later epoch', as operations here begin anew in the later one; 'not
+ * durable yet', as all replicas are durable; 'stand-in asked', as only sloppy reads do, which promise nothing;
+ * 'impossible early', as only refusals lead to it; those of hedging, which is no protocol. Tests with messages by hand
+ * reach them.
  */
 export const rareStates: readonly string[] = [
   'answer arrived twice',

@@ -1,5 +1,5 @@
-// An operation that goes on under its id, as applications let it: in a later epoch as soon as a replica tells of one, and once more
-// when it ended without an answer. So it ends well when the faults have ended.
+// An operation that goes on under its id, as applications let it: in a later epoch as soon as a replica tells of one,
+// and once more when it ended without an answer. So it ends well when the faults have ended.
 
 import type { Operation, OperationEffect, OperationEvent, OperationId, Outcome } from 'meldkit'
 
@@ -7,7 +7,10 @@ export interface GoingOn<State, Ask, Answer, Value> {
   readonly id: OperationId
   /** Where it begins. */
   readonly epoch: number
-  /** The operation in an epoch. `before` is where it stood when it was left: what it may have stored must be stored again, not something else. `unlike` differs each time. */
+  /**
+   * The operation in an epoch. `before` is where it stood when it was left: what it may have stored must be stored
+   * again, not something else. `unlike` differs each time.
+   */
   readonly make: (epoch: number, before: State | undefined, unlike: number) => Operation<State, Ask, Answer, Value>
   /** The epoch that an answer tells of; 0 if none. */
   readonly laterOf: (answer: Answer) => number
@@ -80,7 +83,8 @@ export function goingOn<State extends { readonly phase: string }, Ask, Answer, V
     initial: at(about.epoch, 0, 0, undefined),
     step(state, event) {
       const { epoch, calls, tries, inner, base } = state
-      if (event.kind === 'timer' && event.timer === 'once more') return begun(at(epoch, calls, tries + 1, inner), event, [{ kind: 'note', note: 'unknown asked once more' }]) // biome-ignore format: one line
+      if (event.kind === 'timer' && event.timer === 'once more')
+        return begun(at(epoch, calls, tries + 1, inner), event, [{ kind: 'note', note: 'unknown asked once more' }])
       if (event.kind !== 'answer' && event.kind !== 'failure') return stepped(state, event)
       const later = event.kind === 'answer' ? laterOf(event.answer) : 0
       if (later > epoch && inner.phase !== 'done') {

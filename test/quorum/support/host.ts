@@ -82,7 +82,7 @@ export function host<Replica, Ask, Answer, Request, Reply, Value, Carried>(
     for (const effect of step.effects) {
       if (outcome !== undefined) throw new Error('Something followed done.')
       if (effect.kind === 'ask')
-        effects.push({ kind: 'send', to: effect.to, message: { kind: 'ask', run, call: effect.call, ask: effect.ask } }) // biome-ignore format: one line
+        effects.push({ kind: 'send', to: effect.to, message: { kind: 'ask', run, call: effect.call, ask: effect.ask } })
       else if (effect.kind === 'timer') effects.push({ ...effect, timer: `${run} ${effect.timer}` })
       else if (effect.kind === 'cancel') effects.push({ kind: 'cancel', timer: `${run} ${effect.timer}` })
       else if (effect.kind === 'note') effects.push(effect)
@@ -122,7 +122,10 @@ export function host<Replica, Ask, Answer, Request, Reply, Value, Carried>(
     const next = { ...state, replica: replied.state, count: token + 1 }
     const persist: Effect = { kind: 'persist', token, key: 'replica', value: stored(replied.state) }
     if (parts.isHasty) return { state: next, effects: [sent, persist] }
-    return { state: { ...next, waiting: [...state.waiting, { token, to: from, run, call, answer: replied.answer }] }, effects: [persist] } // biome-ignore format: one line
+    return {
+      state: { ...next, waiting: [...state.waiting, { token, to: from, run, call, answer: replied.answer }] },
+      effects: [persist],
+    }
   }
 
   return {
@@ -132,28 +135,54 @@ export function host<Replica, Ask, Answer, Request, Reply, Value, Carried>(
         case 'start': {
           const kept = event.records.get('replica') ?? replica.initial
           return {
-            state: { members: event.members, replica: kept, life: event.monotonicMs, count: 1, running: {}, waiting: [], carried: undefined },
+            state: {
+              members: event.members,
+              replica: kept,
+              life: event.monotonicMs,
+              count: 1,
+              running: {},
+              waiting: [],
+              carried: undefined,
+            },
             effects: [],
-          } // biome-ignore format: one line
+          }
         }
         case 'request':
           return begin(state, event)
         case 'message': {
           const { message, from, wallMs, monotonicMs, random } = event
           if (message.kind === 'ask') return answer(state, from, message)
-          return advance(state, message.run, { kind: 'answer', from, call: message.call, answer: message.answer, wallMs, monotonicMs, random }) // biome-ignore format: one line
+          return advance(state, message.run, {
+            kind: 'answer',
+            from,
+            call: message.call,
+            answer: message.answer,
+            wallMs,
+            monotonicMs,
+            random,
+          })
         }
         case 'timer': {
           const space = event.timer.lastIndexOf(' ')
           const { wallMs, monotonicMs, random } = event
-          return advance(state, event.timer.slice(0, space), { kind: 'timer', timer: event.timer.slice(space + 1), wallMs, monotonicMs, random }) // biome-ignore format: one line
+          return advance(state, event.timer.slice(0, space), {
+            kind: 'timer',
+            timer: event.timer.slice(space + 1),
+            wallMs,
+            monotonicMs,
+            random,
+          })
         }
         case 'persisted': {
           const done = state.waiting.filter(({ token }) => token <= event.token)
           const waiting = state.waiting.filter(({ token }) => token > event.token)
           return {
             state: { ...state, waiting },
-            effects: done.map(({ to, run, call, answer }) => ({ kind: 'send', to, message: { kind: 'answer', run, call, answer } })), // biome-ignore format: one line
+            effects: done.map(({ to, run, call, answer }) => ({
+              kind: 'send',
+              to,
+              message: { kind: 'answer', run, call, answer },
+            })),
           }
         }
         default:

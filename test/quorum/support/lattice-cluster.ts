@@ -78,7 +78,9 @@ export const bitsModel: Model<Bits> = {
   isRead: ({ name }) => name === 'read',
 }
 
-/** Completed reads are comparable and never go back, they have what was acknowledged and nothing that was not yet added. */
+/**
+ * Completed reads are comparable and never go back, they have what was acknowledged and nothing that was not yet added.
+ */
 export function checkReads(history: History): Verdict {
   const reads = history.filter(({ name, outcome }) => name === 'read' && outcome === 'ok')
   const adds = history.filter(({ name, outcome }) => name === 'add' && outcome !== 'failed')

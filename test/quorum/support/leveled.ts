@@ -1,9 +1,19 @@
 // One small protocol with each versioning and each repair behind a switch, to see which guarantee each of them keeps.
 //
-// Every node is a replica and coordinates what is asked of it. Replicas forget nothing here, as `levelOf` presumes; so there are
-// no disks and no crashes.
+// Every node is a replica and coordinates what is asked of it. Replicas forget nothing here, as `levelOf` presumes; so
+// there are no disks and no crashes.
 
-import { failThreshold, type LevelOptions, type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, type QuorumSystem, randomInt } from 'meldkit' // biome-ignore format: one line
+import {
+  failThreshold,
+  type LevelOptions,
+  type Machine,
+  type OperationId,
+  ok,
+  type ProtocolEffect,
+  type ProtocolEvent,
+  type QuorumSystem,
+  randomInt,
+} from 'meldkit'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
 
 export type LeveledRequest = { readonly write: number } | 'read'

@@ -62,8 +62,18 @@ export function movingCluster(
       following: epoch => (isMove && epoch === 2 ? 3 : undefined),
       make(epoch, _, unlike) {
         const proposer = `${run}.${unlike}`
-        const options = { system: systemOf(epoch), proposer, isPromising: false, isResumed: true, attemptMs: 120, backOffMs: 30 } // biome-ignore format: one line
-        const made = typeof request === 'string' ? casRead<number>(id, options) : casChange<number, unknown>(id, changeOf(request), options) // biome-ignore format: one line
+        const options = {
+          system: systemOf(epoch),
+          proposer,
+          isPromising: false,
+          isResumed: true,
+          attemptMs: 120,
+          backOffMs: 30,
+        }
+        const made =
+          typeof request === 'string'
+            ? casRead<number>(id, options)
+            : casChange<number, unknown>(id, changeOf(request), options)
         return fencedOperation(made as never, bug === 'has no fence' ? 0 : epoch)
       },
     })

@@ -1,4 +1,5 @@
-// What plain replicas and their operations need in order to go from members to others: epochs, and the mistakes about them.
+// What plain replicas and their operations need in order to go from members to others: epochs, and the mistakes about
+// them.
 
 import {
   type Configuration,
@@ -64,7 +65,10 @@ export function addingUp<Value>(
   }
 }
 
-/** The schedule in which `n1` cannot be reached for long besides, and the stand-in stops with the hints that it keeps for it. */
+/**
+ * The schedule in which `n1` cannot be reached for long besides, and the stand-in stops with the hints that it keeps
+ * for it.
+ */
 export function hinting(schedule: Schedule): Schedule {
   const { atUs = 0 } = schedule.actions.find(({ kind }) => kind === 'request') ?? {}
   const leftUs = schedule.durationUs - atUs

@@ -1,4 +1,5 @@
-// The register whose members change while it is used: from three nodes to three others of five, or to a successor of one that was lost.
+// The register whose members change while it is used: from three nodes to three others of five, or to a successor of
+// one that was lost.
 
 import {
   type AbdAnswer,
@@ -86,7 +87,10 @@ export function movingRegister({ hasJoint = true, isLost = false }: MovingRegist
   }
 }
 
-/** The schedule in which `n2` loses its records besides, once, amid the requests, and its successor starts a little later. */
+/**
+ * The schedule in which `n2` loses its records besides, once, amid the requests, and its successor starts a little
+ * later.
+ */
 export function losing(schedule: Schedule): Schedule {
   const requests = schedule.actions.filter(({ kind }) => kind === 'request')
   const { atUs } = requests[schedule.seed % Math.max(1, requests.length - 2)] as Action

@@ -1,4 +1,5 @@
-// A write, a change of members and a read, one random step after another, by the rules of epochs, or with one of them broken.
+// A write, a change of members and a read, one random step after another, by the rules of epochs, or with one of them
+// broken.
 
 import {
   canSettle,
@@ -24,7 +25,10 @@ interface Replica {
   isUp: boolean
 }
 
-/** Whether a read of the last epoch saw the write that had been acknowledged before; undefined when none was or nothing was read. */
+/**
+ * Whether a read of the last epoch saw the write that had been acknowledged before; undefined when none was or nothing
+ * was read.
+ */
 export function moved(dice: Dice, before: QuorumSystem, after: QuorumSystem, bug?: MovingBug): boolean | undefined {
   const first = configuration(before)
   const moving = jointConfiguration(first, after)

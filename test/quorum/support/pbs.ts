@@ -1,4 +1,5 @@
-// Plain quorums in the simulator, as the model of probabilistically bounded staleness has them: one write, then one read of it, no repair.
+// Plain quorums in the simulator, as the model of probabilistically bounded staleness has them: one write, then one
+// read of it, no repair.
 
 import {
   configuration,

@@ -1,4 +1,5 @@
-// A register on plain quorum reads and writes, with stand-ins that replay hints, and the mistakes that people make with it.
+// A register on plain quorum reads and writes, with stand-ins that replay hints, and the mistakes that people make with
+// it.
 
 import {
   configuration,

@@ -1,4 +1,5 @@
-// Registers that are written, deleted, removed and made again under the simulator, with every mistake as a change of a part.
+// Registers that are written, deleted, removed and made again under the simulator, with every mistake as a change of a
+// part.
 
 import { type Outcome, randomInt } from 'meldkit'
 import { checkLinearizable, illegal, type Model } from 'meldkit/check'
@@ -158,7 +159,10 @@ function changeOf(kind: Exclude<Kind, 'read' | 'remove'>, put: number) {
 /** A value, null when there is none, and a version that it has at least. */
 type Register = readonly [value: number | null, version: number]
 
-/** A register whose version grows with each change, and may leap when it has no value. A removal does nothing that is seen. */
+/**
+ * A register whose version grows with each change, and may leap when it has no value. A removal does nothing that is
+ * seen.
+ */
 export const registerModel: Model<Register> = {
   name: 'register with versions',
   initial: [null, 0],

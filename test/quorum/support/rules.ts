@@ -33,7 +33,9 @@ export function subsets(members: readonly string[]): readonly ReadonlySet<string
 export const without = (members: readonly string[], some: ReadonlySet<string>): ReadonlySet<string> =>
   new Set(members.filter(member => !some.has(member)))
 
-/** Whether all sets that suffice for reading meet all that suffice for writing, by trying every one against the rest. */
+/**
+ * Whether all sets that suffice for reading meet all that suffice for writing, by trying every one against the rest.
+ */
 export function meetByTrying(members: readonly string[], reads: Quorums, writes: Quorums): boolean {
   return !subsets(members).some(some => reads.suffices(some) && writes.suffices(without(members, some)))
 }

@@ -1,4 +1,5 @@
-// One operation and what it is told in a random order, beside a naive count of the same: what the outcome must be, and when.
+// One operation and what it is told in a random order, beside a naive count of the same: what the outcome must be, and
+// when.
 
 import {
   configuration,

@@ -1,5 +1,5 @@
-// Rare states that no part of a protocol can see by itself: of two nodes, of two lives, of what a message met. Watched from outside, so
-// that the library need not tell.
+// Rare states that no part of a protocol can see by itself: of two nodes, of two lives, of what a message met. Watched
+// from outside, so that the library need not tell.
 
 import type { ProtocolEffect, ProtocolEvent } from 'meldkit'
 import type { History } from 'meldkit/check'
@@ -106,7 +106,10 @@ function asked(
   const isMove = kind === 'move'
   const met = askMet(ask, before, self)
   if (met === 'tie') note('tag tie broken by writer')
-  if (met === 'newer') note(isMove ? 'transfer met a newer write' : kind === 'read' ? 'repair met a newer write' : 'write met a newer write') // biome-ignore format: one line
+  if (met === 'newer')
+    note(
+      isMove ? 'transfer met a newer write' : kind === 'read' ? 'repair met a newer write' : 'write met a newer write',
+    )
   const { epoch = 0 } = ask
   if (epoch === 2 && !isMove) note('asked in the joint epoch')
   if (epoch > Math.max(1, before.epoch) && before.running.length > 0) note('epoch entered with operations under way')

@@ -1,5 +1,5 @@
-// Writers and followers of one stream of an engine while something happens to its servers: no acknowledged message is lost, all are told
-// the same, and each writer's messages come in the order in which they were acknowledged.
+// Writers and followers of one stream of an engine while something happens to its servers: no acknowledged message is
+// lost, all are told the same, and each writer's messages come in the order in which they were acknowledged.
 
 import type { RelayEngine } from 'meldkit/store'
 

@@ -1,5 +1,5 @@
-// Clients of an engine for strong data that all append to the same keys while something happens to its servers. What they were told is
-// kept as a history for a checker, and in the end every append that was acknowledged must be there.
+// Clients of an engine for strong data that all append to the same keys while something happens to its servers. What
+// they were told is kept as a history for a checker, and in the end every append that was acknowledged must be there.
 
 import { casRegisterModel, checkLinearizable, historyRecorder, type Verdict } from 'meldkit/check'
 import type { StrongEngine } from 'meldkit/store'

@@ -1,5 +1,5 @@
-// Sample runs for the pictures: one written by hand with everything in it, and long ones from a generator. Neither comes
-// from the simulator, so the pictures are tried also on what it does not do yet.
+// Sample runs for the pictures: one written by hand with everything in it, and long ones from a generator. Neither
+// comes from the simulator, so the pictures are tried also on what it does not do yet.
 
 import { randomFrom, randomInt } from '../../../src/core/base/random'
 import type { Operation } from '../../../src/lab/check/history'
@@ -23,12 +23,36 @@ const send = (node: string, to: string, message: number, text: string): Part => 
   message,
   text,
 })
-const deliver = (node: string, from: string, message: number, text: string): Part => ({ kind: 'deliver', node, from, message, text }) // biome-ignore format: one line
-const drop = (node: string, from: string, message: number, why: string): Part => ({ kind: 'drop', node, from, message, why }) // biome-ignore format: one line
-const request = (to: string, client: string, operation: string, text: string): Part => ({ kind: 'request', client, to, operation, text }) // biome-ignore format: one line
+const deliver = (node: string, from: string, message: number, text: string): Part => ({
+  kind: 'deliver',
+  node,
+  from,
+  message,
+  text,
+})
+const drop = (node: string, from: string, message: number, why: string): Part => ({
+  kind: 'drop',
+  node,
+  from,
+  message,
+  why,
+})
+const request = (to: string, client: string, operation: string, text: string): Part => ({
+  kind: 'request',
+  client,
+  to,
+  operation,
+  text,
+})
 const asked = (node: string, operation: string): Part => ({ kind: 'asked', node, operation })
 const answer = (node: string, operation: string): Part => ({ kind: 'answer', node, operation })
-const reply = (node: string, client: string, operation: string, text: string): Part => ({ kind: 'reply', node, client, operation, text }) // biome-ignore format: one line
+const reply = (node: string, client: string, operation: string, text: string): Part => ({
+  kind: 'reply',
+  node,
+  client,
+  operation,
+  text,
+})
 
 export const schedule: Schedule = {
   seed: 4711,
@@ -45,7 +69,10 @@ export const schedule: Schedule = {
   },
 }
 
-/** A quorum register that loses an acknowledged write: its store was acknowledged before it was on disk, and the node crashed. */
+/**
+ * A quorum register that loses an acknowledged write: its store was acknowledged before it was on disk, and the node
+ * crashed.
+ */
 export const lostUpdate: Run = lostUpdateRun()
 
 function lostUpdateRun(): Run {
@@ -58,9 +85,19 @@ function lostUpdateRun(): Run {
     [2.3, drop('n3', 'n1', 2, 'lost')],
     [3.1, deliver('n2', 'n1', 1, 'query 1'), send('n2', 'n1', 3, 'value none of 1')],
     [4.2, { kind: 'timer', node: 'n1', timer: 'again' }, send('n1', 'n3', 4, 'query 1')],
-    [4.9, deliver('n1', 'n2', 3, 'value none of 1'), send('n1', 'n2', 5, 'store 1@c1 of 1'), send('n1', 'n3', 6, 'store 1@c1 of 1')],
+    [
+      4.9,
+      deliver('n1', 'n2', 3, 'value none of 1'),
+      send('n1', 'n2', 5, 'store 1@c1 of 1'),
+      send('n1', 'n3', 6, 'store 1@c1 of 1'),
+    ],
     [5.3, deliver('n3', 'n1', 4, 'query 1'), send('n3', 'n1', 7, 'value none of 1')],
-    [6.0, deliver('n2', 'n1', 5, 'store 1@c1 of 1'), { kind: 'persist', node: 'n2', token: 1, text: 'value 1@c1' }, send('n2', 'n1', 8, 'stored 1')],
+    [
+      6.0,
+      deliver('n2', 'n1', 5, 'store 1@c1 of 1'),
+      { kind: 'persist', node: 'n2', token: 1, text: 'value 1@c1' },
+      send('n2', 'n1', 8, 'stored 1'),
+    ],
     [6.4, deliver('n2', 'n1', 5, 'store 1@c1 of 1'), send('n2', 'n1', 9, 'stored 1')],
     [6.6, { kind: 'persisted', node: 'n2', token: 1, text: 'value 1@c1' }],
     [6.9, deliver('n1', 'n2', 8, 'stored 1'), answer('n1', '1')],
@@ -71,14 +108,28 @@ function lostUpdateRun(): Run {
     [12, request('n2', 'c2', '2', '{"write":2}')],
     [12.15, asked('n2', '2'), send('n2', 'n1', 11, 'query 2'), send('n2', 'n3', 12, 'query 2')],
     [13, deliver('n1', 'n2', 11, 'query 2'), send('n1', 'n2', 13, 'value 1@c1 of 2')],
-    [14, deliver('n2', 'n1', 13, 'value 1@c1 of 2'), send('n2', 'n1', 14, 'store 2@c2 of 2'), send('n2', 'n3', 15, 'store 2@c2 of 2')],
+    [
+      14,
+      deliver('n2', 'n1', 13, 'value 1@c1 of 2'),
+      send('n2', 'n1', 14, 'store 2@c2 of 2'),
+      send('n2', 'n3', 15, 'store 2@c2 of 2'),
+    ],
     [14.5, { kind: 'fault', fault: 'partition', text: 'partition n3 | n1 n2', nodes: ['n3'], untilUs: 40500 }],
     [15, drop('n3', 'n2', 15, 'n3 cannot be reached')],
-    [15.4, deliver('n1', 'n2', 14, 'store 2@c2 of 2'), { kind: 'persist', node: 'n1', token: 2, text: 'value 2@c2' }, send('n1', 'n2', 16, 'stored 2')],
+    [
+      15.4,
+      deliver('n1', 'n2', 14, 'store 2@c2 of 2'),
+      { kind: 'persist', node: 'n1', token: 2, text: 'value 2@c2' },
+      send('n1', 'n2', 16, 'stored 2'),
+    ],
     [16.1, deliver('n2', 'n1', 16, 'stored 2'), answer('n2', '2'), { kind: 'note', node: 'n2', note: 'fast path' }],
     [16.4, reply('n2', 'c2', '2', 'ok')],
     [19, { kind: 'fault', fault: 'skew', text: 'clock 340 ms ahead', nodes: ['n2'], node: 'n2' }],
-    [22, { kind: 'fault', fault: 'lost-write', text: 'crash, the write is lost', nodes: ['n1'], untilUs: 322000 }, { kind: 'stop', node: 'n1', text: 'crash' }],
+    [
+      22,
+      { kind: 'fault', fault: 'lost-write', text: 'crash, the write is lost', nodes: ['n1'], untilUs: 322000 },
+      { kind: 'stop', node: 'n1', text: 'crash' },
+    ],
     [24, drop('n1', 'n3', 10, 'n1 is down')],
     [25, { kind: 'timer', node: 'n2', timer: 'repair' }, send('n2', 'n1', 17, 'repair')],
     [26.2, drop('n1', 'n2', 17, 'n1 is down')],
@@ -94,7 +145,7 @@ function lostUpdateRun(): Run {
     [335.15, asked('n1', '4'), send('n1', 'n2', 22, 'query 4')],
     [340, { kind: 'calm' }],
     [341, { kind: 'problem', text: 'c3 reads 1 after the write of 2 has returned.' }],
-  ] satisfies (readonly [number, ...Part[]])[]) // biome-ignore format: one line for each step
+  ] satisfies (readonly [number, ...Part[]])[])
   const history: Operation[] = [
     { process: 'c1', key: 'x', name: 'write', input: 1, outcome: 'ok', call: 2000, return: 7100 },
     { process: 'c2', key: 'x', name: 'write', input: 2, outcome: 'ok', call: 12000, return: 16400 },
@@ -124,7 +175,6 @@ export function runOf(
   history: readonly Operation[],
   rest: Partial<Run> = {},
 ): Run {
-  // biome-ignore format: one line
   return {
     scenario,
     schedule,

@@ -1,4 +1,5 @@
-// Known mistakes of anti-entropy, each made around the library's own machine, and in how many schedules it must be seen.
+// Known mistakes of anti-entropy, each made around the library's own machine, and in how many schedules it must be
+// seen.
 
 import {
   type AnyCrdt,
@@ -187,7 +188,14 @@ export const syncMutants: readonly SyncMutant[] = [
           for (const [peer, { seen }] of sync.peers)
             if (peer !== name) {
               const theirs = versionOf(seen)
-              least = { ids: least.ids.filter(id => theirs.ids.includes(id)), values: least.ids.flatMap((id, i) => theirs.ids.includes(id) ? [Math.min(least.values[i] as number, theirs.values[theirs.ids.indexOf(id)] as number)] : []) } // biome-ignore format: one line
+              least = {
+                ids: least.ids.filter(id => theirs.ids.includes(id)),
+                values: least.ids.flatMap((id, i) =>
+                  theirs.ids.includes(id)
+                    ? [Math.min(least.values[i] as number, theirs.values[theirs.ids.indexOf(id)] as number)]
+                    : [],
+                ),
+              }
             }
           return least
         },

@@ -1,4 +1,5 @@
-// Machines of one class of data, with a network that a test holds in its hands: messages wait until they are let through.
+// Machines of one class of data, with a network that a test holds in its hands: messages wait until they are let
+// through.
 
 import {
   type AnyCrdt,
@@ -24,7 +25,8 @@ export interface Letter {
   readonly message: SyncMessage
 }
 
-type Happening<T extends AnyCrdt> = SyncEvent<T> extends infer E ? (E extends SyncEvent<T> ? Omit<E, 'wallMs' | 'monotonicMs' | 'random'> : never) : never // biome-ignore format: one line
+type Happening<T extends AnyCrdt> =
+  SyncEvent<T> extends infer E ? (E extends SyncEvent<T> ? Omit<E, 'wallMs' | 'monotonicMs' | 'random'> : never) : never
 
 interface NodeByHand<T extends AnyCrdt> {
   state: SyncView<T>

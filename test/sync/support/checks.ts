@@ -1,5 +1,5 @@
-// What must hold in a cluster: equal dots are equal bytes, causes before effects, and nobody is believed to have saved what it
-// did not.
+// What must hold in a cluster: equal dots are equal bytes, causes before effects, and nobody is believed to have saved
+// what it did not.
 
 import {
   type AnyCrdt,

@@ -1,5 +1,5 @@
-// Nodes that persist what their machine joins, as they run in the simulator: a fresh writer each start, and an answer when the
-// disk has it.
+// Nodes that persist what their machine joins, as they run in the simulator: a fresh writer each start, and an answer
+// when the disk has it.
 
 import {
   type AnyCrdt,

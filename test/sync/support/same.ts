@@ -1,4 +1,5 @@
-// Whether two versions are the same to the last byte. `equal` compares what was seen, from which the rest should follow.
+// Whether two versions are the same to the last byte. `equal` compares what was seen, from which the rest should
+// follow.
 
 import { type AnyCrdt, type Delta, encode } from 'meldkit'
 

@@ -22,7 +22,10 @@ import { placesOf, withPlace } from '../leaf-fields'
 
 /** A fragment is at most so large where its entries allow it. */
 const bytesMax = 64 * 1024
-/** No fragment holds more entries: some 3 ms of work. Fewer would share less, and take a third more bytes than the whole. */
+/**
+ * No fragment holds more entries: some 3 ms of work. Fewer would share less, and take a third more bytes than the
+ * whole.
+ */
 const entriesMax = 2500
 const entriesFirst = 200
 /** A text or list of this size, in entries, is not cut: as a whole it takes fewer bytes. */
@@ -78,7 +81,10 @@ export function nextFragment<T extends AnyCrdt>(
   ]
 }
 
-/** A state that holds just the next entries, and the place behind them. A part that cannot be taken apart counts as one entry. */
+/**
+ * A state that holds just the next entries, and the place behind them. A part that cannot be taken apart counts as one
+ * entry.
+ */
 function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'place' | 'entry' | 'within'> & Cut {
   let part: unknown = type.bottom
   let left = at.entries
@@ -126,7 +132,10 @@ export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
   return seal(writer.done(), fingerprintOf(type), writer.version())
 }
 
-/** What `encodeState` wrote of a version that has seen `seen`, and the dots that it removes ahead of them. Throws as `decode`. */
+/**
+ * What `encodeState` wrote of a version that has seen `seen`, and the dots that it removes ahead of them. Throws as
+ * `decode`.
+ */
 export function decodeState<T extends AnyCrdt>(
   type: T,
   bytes: Uint8Array,

@@ -1,5 +1,6 @@
 /**
- * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in one step.
+ * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in
+ * one step.
  */
 
 import type { MemoryLimits } from '../../../codec/format'

@@ -1,8 +1,8 @@
 /**
  * Splits the bytes of a long fragment into parts, so that other messages can pass a single large value.
  *
- * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The others follow when
- * the peer reports progress. Parts are used on reliable connections only.
+ * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
+ * others follow when the peer reports progress. Parts are used on reliable connections only.
  */
 import { DecodeError } from '../../../codec/decode-error'
 import { type MemoryLimits, sizeMaxDefault } from '../../../codec/format'

@@ -1,8 +1,10 @@
 /**
- * Fingerprints of persistent maps and their ranges. Equal maps have equal fingerprints, and different maps almost never do.
+ * Fingerprints of persistent maps and their ranges. Equal maps have equal fingerprints, and different maps almost never
+ * do.
  *
- * A map's shape depends only on its content, so a node's fingerprint hashes its size, entries and children in order. It is cached per
- * node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones: compare only with trusted peers.
+ * A map's shape depends only on its content, so a node's fingerprint hashes its size, entries and children in order. It
+ * is cached per node, so an edit recomputes one path. 64 bits prevent accidental collisions but not crafted ones:
+ * compare only with trusted peers.
  */
 
 import { hashWriter } from '../../../codec/hash-writer'
@@ -33,7 +35,10 @@ export interface Fingerprinter {
   entry(key: Scalar, value: unknown): Fingerprint
   /** Of a node, or of its one entry. O(1) once it was computed. */
   node(node: AnyChamp): Fingerprint
-  /** Computes those of a node from below, at most about so many entries; how many of these are left over: 0 when not done. */
+  /**
+   * Computes those of a node from below, at most about so many entries; how many of these are left over: 0 when not
+   * done.
+   */
   warm(node: AnyChamp, entries: number): number
 }
 
@@ -105,8 +110,8 @@ export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerp
 }
 
 /**
- * Computes the fingerprints of a state for about so many entries more; whether all are known then. So the first time, which is
- * O(n), can be spread over many steps. A part that is no map is computed at once.
+ * Computes the fingerprints of a state for about so many entries more; whether all are known then. So the first time,
+ * which is O(n), can be spread over many steps. A part that is no map is computed at once.
  */
 export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number, isNamed = false): boolean {
   let left = entries

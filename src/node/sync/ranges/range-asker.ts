@@ -1,11 +1,12 @@
 /**
  * The querying side of a range comparison, as an immutable value.
  *
- * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its own. The exact
- * difference in each direction is then an ordinary delta.
+ * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its
+ * own. The exact difference in each direction is then an ordinary delta.
  *
- * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes, because both sides
- * already have that tree. Only one side keeps state. Answers carry entries, so a removal follows from the dots seen, not from absence.
+ * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes,
+ * because both sides already have that tree. Only one side keeps state. Answers carry entries, so a removal follows
+ * from the dots seen, not from absence.
  */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
@@ -84,7 +85,9 @@ export function isAsking({ pending, head, isLost }: RangeAsker<AnyCrdt>): boolea
   return !isLost && (pending.length > 0 || head === undefined)
 }
 
-/** The question that is to be asked now; the same bytes each time. O(ranges) once the fingerprints of `own` are known. */
+/**
+ * The question that is to be asked now; the same bytes each time. O(ranges) once the fingerprints of `own` are known.
+ */
 export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pending }: RangeAsker<T>): Uint8Array {
   return encodeAsk(
     type,

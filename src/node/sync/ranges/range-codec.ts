@@ -1,9 +1,9 @@
 /**
  * Encodes and decodes range queries and answers.
  *
- * A range is the entries of one field whose key hashes start with a prefix. Fields are sent with name and type, because the peer may have
- * another schema. In a named comparison the type is its outline, and records are hashed and written by name. Release 4cafbd4 knows only
- * the other kind, in which the type is a number.
+ * A range is the entries of one field whose key hashes start with a prefix. Fields are sent with name and type, because
+ * the peer may have another schema. In a named comparison the type is its outline, and records are hashed and written
+ * by name. Release 4cafbd4 knows only the other kind, in which the type is a number.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'
@@ -110,8 +110,8 @@ export interface UnknownRange {
 const kinds = ['want', 'children', 'all', 'changes', 'unknown'] as const
 
 /**
- * Stands before a range whose values hold bytes: one more range, of a place without a name. Earlier releases cannot read bytes, and take it
- * for a place that only a newer program knows.
+ * Stands before a range whose values hold bytes: one more range, of a place without a name. Earlier releases cannot
+ * read bytes, and take it for a place that only a newer program knows.
  */
 const bytesMark = [1, 7, 0, 0] as const
 /** The same for dates, which no release of 0.1 reads. */

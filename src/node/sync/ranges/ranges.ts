@@ -1,8 +1,8 @@
 /**
  * The extension for range comparison: it finds the difference to a peer when no log reaches back far enough.
  *
- * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts first continues.
- * The fingerprints of a large state are first computed over many timer steps.
+ * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts
+ * first continues. The fingerprints of a large state are first computed over many timer steps.
  */
 import { emptyContext, joinContexts, sharedContext } from '../../../clocks/causal-context'
 import { diff } from '../../../replica/diff'

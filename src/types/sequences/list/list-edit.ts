@@ -19,7 +19,10 @@ import type { Items } from './list-view'
 /** The internal state of a list. Treat it as opaque. */
 export type ListState = SequenceState<Items>
 
-/** Inserts elements that hold `items` at an index, which is in range; gives the counter of the first. O(log n) for each 64. */
+/**
+ * Inserts elements that hold `items` at an index, which is in range; gives the counter of the first. O(log n) for each
+ * 64.
+ */
 export function insertItems(scope: Scope<ListState>, index: number, items: Items): number {
   const { length } = items
   const counter = scope.take(length)
@@ -77,7 +80,10 @@ export function isShown(state: ListState, dot: Dot): boolean {
   return pathTo(state, dot) !== undefined
 }
 
-/** The scope of the child under a dot. A deleted one that no undo has revived holds nothing, and what is written to it is lost. */
+/**
+ * The scope of the child under a dot. A deleted one that no undo has revived holds nothing, and what is written to it
+ * is lost.
+ */
 export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
   return scopeAt(scope, { id, counter, bottom: bottom as unknown, scope }, heldAt, patchAt)
 }

@@ -32,7 +32,9 @@ export interface Entry {
 
 type Sides = readonly [old: readonly Entry[], wanted: readonly Entry[]]
 
-/** Returns the ranges without their unchanged ends, and their entries in order, with matches. O(n log n) for n entries. */
+/**
+ * Returns the ranges without their unchanged ends, and their entries in order, with matches. O(n log n) for n entries.
+ */
 export function matchRows(
   child: AnyCrdt,
   now: Items,

@@ -31,7 +31,8 @@ export function listOfFacets(
         note: (from, to) => restored.note(from, to, true),
       }
       const held = (state: ListState, dot: Dot): unknown => heldAt(state, { ...dot, bottom: child.bottom as unknown })
-      // An undo has copied the child as the change left it. If it was another writer's, `restored` does not know the dots.
+      // An undo has copied the child as the change left it. If it was another writer's, `restored` does not know the
+      // dots.
       const isRewritten = (dot: Dot, now: Dot): boolean => {
         const holder = holderOf(revivalAt(scope.peek().revivals, now))
         if (!holder || revocationIn(revivalAt(after.revivals, dot), holder)) return false

@@ -1,8 +1,9 @@
 /**
  * What elements hold, where that is replicated data: joined where they are placed, and kept where they are not.
  *
- * What a version says of an element that is not placed is a patch; none says nothing. So each version holds one state for each
- * element, in its tree or beside it, and the states are joined pair by pair, like those under the keys of a map.
+ * What a version says of an element that is not placed is a patch; none says nothing. So each version holds one state
+ * for each element, in its tree or beside it, and the states are joined pair by pair, like those under the keys of a
+ * map.
  */
 
 import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../clocks/causal-context'
@@ -58,8 +59,9 @@ export function joinEdits<C extends Content>(
 }
 
 /**
- * Joins the patches of two versions, those of the second into the elements that are placed as well. What the trees hold is
- * joined already; pieces are not placed yet. What is not placed in a side that has seen it is dropped there, or a piece.
+ * Joins the patches of two versions, those of the second into the elements that are placed as well. What the trees hold
+ * is joined already; pieces are not placed yet. What is not placed in a side that has seen it is dropped there, or a
+ * piece.
  */
 export function joinPendingPatches<C extends Content>(
   this: ElementRules<C>,

@@ -1,5 +1,6 @@
 /**
- * The ranges in which a next array may differ from a list. A draft knows them; for any other array there is one, the whole.
+ * The ranges in which a next array may differ from a list. A draft knows them; for any other array there is one, the
+ * whole.
  */
 
 import { valuesEqual } from '../../../codec/value'
@@ -8,7 +9,9 @@ import type { Replacement } from '../myers'
 import { editedRanges } from './list-pieces'
 import type { Items } from './list-view'
 
-/** The items `old` of the list, from the index `at` on, are to become `wanted`, which start at `from` in the next array. */
+/**
+ * The items `old` of the list, from the index `at` on, are to become `wanted`, which start at `from` in the next array.
+ */
 export interface Range {
   readonly at: number
   readonly from: number
@@ -32,7 +35,10 @@ export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isPlain = true):
   }))
 }
 
-/** Whether items have shifted and yet the arrays are equal, as after `shift` and `push` among zeros. Then nothing may be written. */
+/**
+ * Whether items have shifted and yet the arrays are equal, as after `shift` and `push` among zeros. Then nothing may be
+ * written.
+ */
 function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replacement[]): boolean {
   const isEqualIn = (from: number, to: number): boolean => {
     for (let i = from; i < to; i++) if (!valuesEqual(now[i], next[i])) return false

@@ -1,8 +1,8 @@
 /**
  * Turns a plain next array into edits of a list of replicated children.
  *
- * An element that keeps its order is reconciled in place. A list cannot move elements, so one that has to move is deleted
- * and inserted. It takes its carried fields along.
+ * An element that keeps its order is reconciled in place. A list cannot move elements, so one that has to move is
+ * deleted and inserted. It takes its carried fields along.
  */
 
 import { mayCarry } from '../../carried'

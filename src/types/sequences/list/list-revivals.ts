@@ -1,8 +1,8 @@
 /**
  * The children of revived elements.
  *
- * A tombstone takes no edits, so replicas disagree on what it held. An undo therefore copies the child into its revocation,
- * and later edits go there. The tree only mirrors the child that shows.
+ * A tombstone takes no edits, so replicas disagree on what it held. An undo therefore copies the child into its
+ * revocation, and later edits go there. The tree only mirrors the child that shows.
  */
 import type { VersionVector } from '../../../clocks/version-vector'
 import type { Seen } from '../../contract'

@@ -43,7 +43,8 @@ export function idsOf(value: Items): readonly string[] | undefined {
 /**
  * The view maker of lists; one for each descriptor.
  *
- * @param itemOf what shows of what an element holds, and `itemsOf` the same of several; the same reference for the same.
+ * @param itemOf what shows of what an element holds, and `itemsOf` the same of several; the same reference for the
+ * same.
  */
 export function listView(
   itemOf: (held: unknown) => unknown,
@@ -66,7 +67,10 @@ export function listView(
   }
 }
 
-/** The view maker of lists of one child type. Items are those of the children's views, so what did not change stays `===`. */
+/**
+ * The view maker of lists of one child type. Items are those of the children's views, so what did not change stays
+ * `===`.
+ */
 export function viewOfChildren(child: AnyCrdt): (root: Node<Items>) => Items {
   const viewOf = (state: unknown): unknown => child.view(state) as unknown
   return listView(

@@ -9,9 +9,9 @@ import { type ListOf, listOfChildren } from './list-of'
 import { type List, listOfValues } from './list-values'
 import { type MovableListOf, movableList } from './movable-list'
 
-// Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11), 2025),
-// section 4. We differ: elements are kept in runs, deletions take dots, and an element may hold replicated data. Any child type
-// works, since elements are only deleted, never cleared. Equal arrays may differ in their dots.
+// Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11),
+// 2025), section 4. We differ: elements are kept in runs, deletions take dots, and an element may hold replicated data.
+// Any child type works, since elements are only deleted, never cleared. Equal arrays may differ in their dots.
 /**
  * Creates an ordered list that several users can edit at the same time.
  *
@@ -20,7 +20,8 @@ import { type MovableListOf, movableList } from './movable-list'
  *
  * With `{ onConflict: 'keep' }`, the result is a `movableList`, also in storage.
  *
- * @throws InvariantError `argument` if an edit has an index or count out of range, and `value` if a value is not JSON or bytes.
+ * @throws InvariantError `argument` if an edit has an index or count out of range, and `value` if a value is not JSON
+ * or bytes.
  *
  * @example
  * ```ts

@@ -53,7 +53,8 @@ export function keyBefore(state: MovableListState, index: number): string | unde
 }
 
 /**
- * Inserts elements behind the one of a key, or at the start; `held` gives what each holds, with its dot. Gives their keys.
+ * Inserts elements behind the one of a key, or at the start; `held` gives what each holds, with its dot. Gives their
+ * keys.
  */
 export function insertBehindKey(
   { scope }: MovableScope,
@@ -148,7 +149,9 @@ function rowDelta(delta: ProductState, { key, parts }: HeldPlace): MovableListSt
   return [parts.slots.bottom, champSingle(key, delta)]
 }
 
-/** Where fresh slots go: directly behind a slot, or behind the deleted slots that follow an element's key or the start. */
+/**
+ * Where fresh slots go: directly behind a slot, or behind the deleted slots that follow an element's key or the start.
+ */
 export type Left = Dot | string | undefined
 
 /** The delta of fresh slots. */

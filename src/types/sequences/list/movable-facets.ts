@@ -119,7 +119,9 @@ function reconcileMovable(
   })
 }
 
-/** Restores a row that deletions only hide, and returns its key. Beside a copy, a concurrent edit would show it twice. */
+/**
+ * Restores a row that deletions only hide, and returns its key. Beside a copy, a concurrent edit would show it twice.
+ */
 function revealed(of: MovableScope, key: string | undefined): string | undefined {
   const row = key === undefined ? undefined : rowScope(of, key)
   if (!row || !isCreated(row.peek()) || isPresent(row.peek())) return undefined

@@ -71,10 +71,10 @@ export interface MovableList<V> extends Crdt<MovableListState, readonly V[], Mov
 export interface MovableListOf<Child extends AnyCausalCrdt>
   extends Crdt<MovableListState, readonly Value<Child>[], MovableListOfEdit<Edit<Child>>, 'causal'> {}
 
-// Kleppmann, "Moving Elements in List CRDTs" (PaPoC 2020), section 3. We differ: the position register keeps concurrent moves by
-// their dots, and causal order counts before stamps. A slot is deleted with the entry that names it. A move does not restore a
-// deleted element.
-// Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are not compacted. `reconcile` is O(n log n).
+// Kleppmann, "Moving Elements in List CRDTs" (PaPoC 2020), section 3. We differ: the position register keeps concurrent
+// moves by their dots, and causal order counts before stamps. A slot is deleted with the entry that names it. A move
+// does not restore a deleted element. Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are
+// not compacted. `reconcile` is O(n log n).
 /**
  * Creates a list whose elements can be reordered. A moved element keeps concurrent edits and is never duplicated.
  *

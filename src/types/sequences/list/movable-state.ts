@@ -1,11 +1,11 @@
 /**
  * What a movable list remembers: a sequence of slots, and for each element whether it is there and which slot it has.
  *
- * Each insertion and each move makes a fresh slot, so a slot is of one element for ever. The position of an element is a
- * store of stamped dots, which are those of slots: of moves that have not seen each other the one with the largest stamp
- * wins, and the slots of the others are *hidden*. What takes an entry from a position deletes its slot as well, so a slot
- * stands if and only if a position names it. Hence the elements alone tell which slots are hidden.
- * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
+ * Each insertion and each move makes a fresh slot, so a slot is of one element for ever. The position of an element is
+ * a store of stamped dots, which are those of slots: of moves that have not seen each other the one with the largest
+ * stamp wins, and the slots of the others are *hidden*. What takes an entry from a position deletes its slot as well,
+ * so a slot stands if and only if a position names it. Hence the elements alone tell which slots are hidden. An element
+ * that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
 import { addRange, type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { type Dot, dotText } from '../../../clocks/dot'
@@ -24,7 +24,10 @@ import type { SequenceState } from '../state'
 import { markAllDeleted } from '../tombstones'
 import { eachLiveSpan } from './list-view'
 
-/** For each slot the key of its element; empty where it is the slot that the element was inserted with, whose dot is the key. */
+/**
+ * For each slot the key of its element; empty where it is the slot that the element was inserted with, whose dot is the
+ * key.
+ */
 export type Slots = SequenceState<readonly unknown[]>
 /** The elements by key: presence, position, and what the element holds. */
 export type Elements = DotMap<string, ProductState>
@@ -113,8 +116,8 @@ export function keysInOrder(state: MovableListState): string[] {
 }
 
 /**
- * Drops stable writes of positions that lost to another stable one, and those of deleted elements, with their slots: whoever
- * moves the element later, or brings it back, replaces all of them. Clears expired elements.
+ * Drops stable writes of positions that lost to another stable one, and those of deleted elements, with their slots:
+ * whoever moves the element later, or brings it back, replaces all of them. Clears expired elements.
  */
 function withoutLosers(
   state: MovableListState,

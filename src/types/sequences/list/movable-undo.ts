@@ -28,7 +28,10 @@ interface ListUndo extends MovableScope, RowUndo {
   readonly before: MovableListState
 }
 
-/** Deletes what the change inserted, unless others have edited or moved it. Puts what it moved or deleted back at its old slot. */
+/**
+ * Deletes what the change inserted, unless others have edited or moved it. Puts what it moved or deleted back at its
+ * old slot.
+ */
 export function undoMovable(undo: ListUndo, after: MovableListState): void {
   const { parts, before } = undo
   const { bottom } = parts.element
@@ -54,7 +57,10 @@ export function undoMovable(undo: ListUndo, after: MovableListState): void {
   }
 }
 
-/** Returns true if an undo has written the row again since it was `then`. If another writer did, `restored` lacks its dots. */
+/**
+ * Returns true if an undo has written the row again since it was `then`. If another writer did, `restored` lacks its
+ * dots.
+ */
 function isCopy({ restored }: ListUndo, now: Row, then: Row): boolean {
   return !restored.author && isCreated(then) && !marksOf(now).some(mark => holds(marksOf(then), mark))
 }
@@ -117,14 +123,19 @@ function leftOf(undo: ListUndo, slot: Dot): Left {
   return undefined
 }
 
-/** Returns the positions of an element that are among `made`, or that an undo has put in their place, with their stamp. */
+/**
+ * Returns the positions of an element that are among `made`, or that an undo has put in their place, with their stamp.
+ */
 function standing(undo: ListUndo, now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
   const names = made.map(slot => undo.restored.find(nameOf(slot)))
   const stamps = isCopy(undo, now, then) ? made.map(({ stamp }) => stamp) : []
   return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)) || stamps.includes(slot.stamp))
 }
 
-/** Names a position among restored dots: an insertion writes a position and a value by one dot, which must not be mixed up. */
+/**
+ * Names a position among restored dots: an insertion writes a position and a value by one dot, which must not be mixed
+ * up.
+ */
 function nameOf({ id, counter }: Dot): Dot {
   return { id, counter: -counter }
 }

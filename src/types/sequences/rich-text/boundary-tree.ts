@@ -99,8 +99,8 @@ export function withBoundary(root: BoundaryTree, entry: MarkEntry, anchor: Ancho
 }
 
 /**
- * Visits the boundaries from one position up to before another, in order; null is no limit. Returns the tree with the winners
- * that `visit` returns, if any. O(log n + visited).
+ * Visits the boundaries from one position up to before another, in order; null is no limit. Returns the tree with the
+ * winners that `visit` returns, if any. O(log n + visited).
  */
 export function visitBoundaries(
   tree: BoundaryTree,

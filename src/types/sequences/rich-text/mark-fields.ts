@@ -1,9 +1,9 @@
 /**
  * Reads marks whose fields merge one by one, such as the type and the attributes of a block.
  *
- * An editor writes such a mark three times: the whole value, a note, and a patch for each field that it changed. The value is the
- * note's base with all patches. If the winning whole value has no note, a program or an earlier release wrote it, and it counts alone.
- * See docs/internals/editors.md for the names of these operations.
+ * An editor writes such a mark three times: the whole value, a note, and a patch for each field that it changed. The
+ * value is the note's base with all patches. If the winning whole value has no note, a program or an earlier release
+ * wrote it, and it counts alone. See docs/internals/editors.md for the names of these operations.
  */
 import { dotText } from '../../../clocks/dot'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'

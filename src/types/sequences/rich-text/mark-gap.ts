@@ -2,7 +2,8 @@
  * The marks of text that is typed where marks begin or end on deleted letters.
  *
  * The text goes behind the tombstones, but continues the formatting of its left neighbour. Where that differs, it gets
- * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the tombstones.
+ * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the
+ * tombstones.
  */
 
 import type { Dot } from '../../../clocks/dot'
@@ -50,8 +51,9 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
 /**
  * Returns the last tombstone in a gap after which a mark on a neighbour begins or ends. Before it, a link would grow.
  *
- * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches text that shows, and no later
- * one covers all of it. So text never hangs on a tombstone that a compaction drops. O(log n) for each anchor in the gap.
+ * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches text that shows, and
+ * no later one covers all of it. So text never hangs on a tombstone that a compaction drops. O(log n) for each anchor
+ * in the gap.
  */
 function edgeBefore(state: RichTextState, index: number): Dot | undefined {
   const [text] = state

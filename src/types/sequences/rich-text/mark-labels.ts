@@ -5,7 +5,9 @@ import { dotText } from '../../../clocks/dot'
 import { type Champ, champGet, champUpdate } from '../../../core/collections/champ'
 import { compareRanks, endedBy, labelOf, type MarkEntry, type MarkState, opAt } from './mark-op'
 
-/** The operations that repeat or end an overlapping mark, by the dot that they name. It may list more than a state has. */
+/**
+ * The operations that repeat or end an overlapping mark, by the dot that they name. It may list more than a state has.
+ */
 export type Referrers = Champ<string, readonly MarkEntry[]>
 
 /** Adds an operation, if it names an overlapping mark. */

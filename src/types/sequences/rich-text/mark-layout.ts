@@ -61,7 +61,10 @@ export function layoutOf(state: RichTextState): Layout {
   return cached<Layout>(state, 'layout', (_, base) => (base && updated(base, state)) ?? built(state))
 }
 
-/** The position of an element (side 0), or right before (-1) or after it (1), to compare with anchors that are in the text. */
+/**
+ * The position of an element (side 0), or right before (-1) or after it (1), to compare with anchors that are in the
+ * text.
+ */
 export function probeAt({ writerLogs }: TextState, { run, offset }: Located, side: -1 | 0 | 1): Probe {
   return anchor => {
     if (anchor === null) return -1

@@ -23,7 +23,9 @@ const tight: Rule = { grows: 'none' }
 /** Matches the paths that hold fields: the mark, its attributes, its parents, and their attributes. */
 const groups = /^(attrs|parents(\n.+(\nattrs)?)?)?$/
 
-/** Returns the id that a line has until it continues another one. It only has to differ from those of its neighbours. */
+/**
+ * Returns the id that a line has until it continues another one. It only has to differ from those of its neighbours.
+ */
 export function lineId(text: TextState, lineFeed: number): string {
   return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
 }
@@ -52,8 +54,8 @@ export function mergeMark(
   const shownAt = (index: number): Json => valueIn(marksAt(scope.read(), index), name)
 
   /**
-   * The patch of a line also covers the line feed of a concurrent split, and that of the next line for a concurrent join. The patch
-   * of a container instead covers the lines that others insert around this one.
+   * The patch of a line also covers the line feed of a concurrent split, and that of the next line for a concurrent
+   * join. The patch of a container instead covers the lines that others insert around this one.
    */
   function reach(line: string): MarkRange {
     const next = lineFeedFrom(text, end, 1)

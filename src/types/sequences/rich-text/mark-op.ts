@@ -1,9 +1,9 @@
 /**
  * The mark operations of a rich text. Each one records a mark and its range.
  *
- * A range is anchored to elements, not to indices. Only compaction, or removing the whole text, drops an operation. The reason is
- * that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must stay until all replicas
- * know that the operation is void. So removing a mark is an operation too.
+ * A range is anchored to elements, not to indices. Only compaction, or removing the whole text, drops an operation. The
+ * reason is that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must
+ * stay until all replicas know that the operation is void. So removing a mark is an operation too.
  */
 import { compareDots, type Dot, dotText, isCounter } from '../../../clocks/dot'
 import { isWellFormed, type ReplicaId } from '../../../clocks/replica-id'
@@ -28,9 +28,15 @@ import { type DotMap, partsWithoutCodec } from '../../dot-map'
 
 /** The options of one kind of mark. */
 export interface MarkRule {
-  /** With `'end'`, text typed at the end of the mark is marked too, as with bold. Use `'none'` for links. Default: `'end'`. */
+  /**
+   * With `'end'`, text typed at the end of the mark is marked too, as with bold. Use `'none'` for links. Default:
+   * `'end'`.
+   */
   readonly grows?: 'end' | 'none'
-  /** True if several such marks can cover the same text, as comments do. Each has its own id and does not grow. Default: false. */
+  /**
+   * True if several such marks can cover the same text, as comments do. Each has its own id and does not grow. Default:
+   * false.
+   */
   readonly overlaps?: boolean
 }
 

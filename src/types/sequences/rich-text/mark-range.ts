@@ -2,8 +2,8 @@
  * Ranges of marks by element: the anchors of a range of indices.
  *
  * Source: Litt, Lim, Kleppmann & van Hardenberg, "Peritext" (CSCW 2022), section 3.2: what grows ends before the next
- * element, what does not ends behind its last one, and no mark grows at its start. An unmark ends where a mark would begin: of
- * what does not grow it reaches out to its neighbours on both sides.
+ * element, what does not ends behind its last one, and no mark grows at its start. An unmark ends where a mark would
+ * begin: of what does not grow it reaches out to its neighbours on both sides.
  */
 
 import type { Dot } from '../../../clocks/dot'

@@ -1,7 +1,8 @@
 /**
  * Finds all operations on a range, also those that others hide.
  *
- * It reads the boundary tree as an interval tree. Each subtree caches the furthest end of its operations when a search first needs it.
+ * It reads the boundary tree as an interval tree. Each subtree caches the furthest end of its operations when a search
+ * first needs it.
  */
 import type { TextState } from '../text/text'
 import { type BoundaryTree, type Branch, entriesOf, type Probe } from './boundary-tree'

@@ -57,7 +57,10 @@ function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: num
   )
 }
 
-/** Where operations begin and end: `2i` before the element at place `i`, tombstones counted, `2i + 1` behind it; NaN unknown. */
+/**
+ * Where operations begin and end: `2i` before the element at place `i`, tombstones counted, `2i + 1` behind it; NaN
+ * unknown.
+ */
 export interface MarkPlaces {
   readonly starts: readonly number[]
   readonly ends: readonly number[]

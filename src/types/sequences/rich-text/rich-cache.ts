@@ -1,8 +1,8 @@
 /**
  * Caches what is computed from a rich text, so that the next version only has to update it.
  *
- * Edits and joins pass the results of a state on to its successor. Only ancestors qualify: two branches of one replica may
- * use the same dots for different text. A state keeps at most one ancestor alive for each kind of result.
+ * Edits and joins pass the results of a state on to its successor. Only ancestors qualify: two branches of one replica
+ * may use the same dots for different text. A state keeps at most one ancestor alive for each kind of result.
  */
 import type { TextState } from '../text/text'
 import type { MarkState } from './mark-op'
@@ -26,7 +26,9 @@ export function succeeding(previous: State, next: State): State {
   return next
 }
 
-/** Computes a result once, given that of an ancestor if there is one. The state must come from `read`, not from `peek`. */
+/**
+ * Computes a result once, given that of an ancestor if there is one. The state must come from `read`, not from `peek`.
+ */
 export function cached<Value>(
   state: State,
   slot: Slot,

@@ -14,8 +14,8 @@ import { endedBy, type MarkEntry, type MarkOp, opAt } from './mark-op'
 import type { RichTextState } from './rich-state'
 
 /**
- * One retain, insert or delete step over a text. An insert lists all its marks. A retain lists the changed marks, with null for
- * removed ones.
+ * One retain, insert or delete step over a text. An insert lists all its marks. A retain lists the changed marks, with
+ * null for removed ones.
  */
 export type RichChange =
   | { readonly retain: number; readonly marks?: Marks }
@@ -27,8 +27,8 @@ type Range = readonly [from: number, to: number]
 const everywhere: readonly Range[] = [[0, Infinity]]
 
 /**
- * The steps from `older` to `newer`, without a plain retain at the end. Marks are compared only under operations that differ:
- * O(log n) for each edit, and for each boundary there.
+ * The steps from `older` to `newer`, without a plain retain at the end. Marks are compared only under operations that
+ * differ: O(log n) for each edit, and for each boundary there.
  */
 export function richChanges(older: RichTextState, newer: RichTextState): readonly RichChange[] {
   const steps = elementChanges(older[0], newer[0])

@@ -1,9 +1,9 @@
 /**
  * What causal stability allows a rich text to drop: operations that never count again, then tombstones that none names.
  *
- * Who writes later has seen all stable operations. So a mark that a stable operation ends is void for good; what a later
- * stable operation of its name covers wholly never shows again; and an unmark that is older than all that may still come, with
- * no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
+ * Who writes later has seen all stable operations. So a mark that a stable operation ends is void for good; what a
+ * later stable operation of its name covers wholly never shows again; and an unmark that is older than all that may
+ * still come, with no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'

@@ -6,7 +6,10 @@ import type { Cutting } from '../../contract'
 import { textCutting } from '../cut'
 import type { RichTextState } from './rich-state'
 
-/** A position is one of the text, or the number of operations that were taken. An empty part is `bottom` itself, as decoders demand. */
+/**
+ * A position is one of the text, or the number of operations that were taken. An empty part is `bottom` itself, as
+ * decoders demand.
+ */
 export function richCutting(bottom: RichTextState): Cutting {
   const [noText, noMarks] = bottom
   return {

@@ -1,5 +1,6 @@
 /**
- * Marks the lines that a change deletes from a rich document, so that text which others type there keeps a line of its own.
+ * Marks the lines that a change deletes from a rich document, so that text which others type there keeps a line of its
+ * own.
  */
 import type { Dot } from '../../../clocks/dot'
 import type { Json } from '../../../codec/value'
@@ -47,7 +48,8 @@ export function markDeletedLines(
         mark(end, (present ? behindSpacer : veryStart)(before, start), anchorAt(lineFeed, true))
       start = end
     }
-    // After a join, lines that others insert at that boundary would continue the first half. So would text in a deleted second half.
+    // After a join, lines that others insert at that boundary would continue the first half. So would text in a deleted
+    // second half.
     if (start > from && !isLineStart(old, from) && to < old.root.visible) {
       const end = isLineStart(old, to + 1) ? anchorAt(dotAtIndex(old, to), false) : behindSpacer(before, start)
       mark(start, veryStart(before, start), end)
@@ -64,13 +66,19 @@ export function isShown(text: TextState, dot: Dot): boolean {
   return indexBeside(text, dot, true) !== indexBeside(text, dot, false)
 }
 
-/** Returns the anchor behind the tombstones at an index, the last of which is the spacer of a line. Null is the start of the text. */
+/**
+ * Returns the anchor behind the tombstones at an index, the last of which is the spacer of a line. Null is the start of
+ * the text.
+ */
 function behindSpacer([{ root }]: RichTextState, index: number): Anchor | null {
   const path = pathIn(root, null)
   return seekGap(path, index) ? anchorAt(dotAtPath(path), true) : null
 }
 
-/** Returns the anchor at the very start of a line, but behind the lines that were deleted there. Those keep their own marks. */
+/**
+ * Returns the anchor at the very start of a line, but behind the lines that were deleted there. Those keep their own
+ * marks.
+ */
 function veryStart(state: RichTextState, index: number): Anchor | null {
   const [text] = state
   let start = index > 0 ? anchorAt(dotAtIndex(text, index - 1), true) : null
@@ -80,7 +88,10 @@ function veryStart(state: RichTextState, index: number): Anchor | null {
   }
 }
 
-/** Removes the mark of deleted lines from the lines that changes touch. An undo only removes its user's marks from what it restores. */
+/**
+ * Removes the mark of deleted lines from the lines that changes touch. An undo only removes its user's marks from what
+ * it restores.
+ */
 export function unmarkDeleted(scope: Scope<RichTextState>, changes: readonly Repair[], isUndo?: boolean): void {
   const state = scope.read()
   const [text] = state

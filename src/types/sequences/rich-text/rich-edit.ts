@@ -56,7 +56,10 @@ export interface OpenRich extends RichTextEdit {
   readonly scope: Scope<RichTextState>
   readonly kind: RichKind
   readonly plain: TextEdit
-  /** Makes `values` the overlapping marks of a range. Returns false, and does nothing, unless marks of this name overlap there. */
+  /**
+   * Makes `values` the overlapping marks of a range. Returns false, and does nothing, unless marks of this name overlap
+   * there.
+   */
   setOverlapping(from: number, to: number, name: string, values: readonly Json[]): boolean
 }
 

@@ -22,8 +22,8 @@ import type { RichSpan, RichValue } from './rich-view'
 type Range = [from: number, to: number]
 
 /**
- * Makes the text and the marks those of a plain next value: spans, the view of a rich text with other spans or another text,
- * or a text alone, which leaves the marks where they are. Ids of marks that are not there are given anew.
+ * Makes the text and the marks those of a plain next value: spans, the view of a rich text with other spans or another
+ * text, or a text alone, which leaves the marks where they are. Ids of marks that are not there are given anew.
  */
 export function reconcileRich(
   scope: Scope<RichTextState>,
@@ -115,7 +115,10 @@ function reconcileSets(
   }
 }
 
-/** Leaves out marks that are there under another id: ids of marks that others made, or that were made anew, cannot be had. */
+/**
+ * Leaves out marks that are there under another id: ids of marks that others made, or that were made anew, cannot be
+ * had.
+ */
 function dropTwins(ours: Map<string, Overlapping>, theirs: Map<string, Overlapping>): void {
   for (const [id, next] of theirs) {
     const twin = !ours.has(id) && [...ours].find(([known, now]) => !theirs.has(known) && valuesEqual(now, next))

@@ -1,8 +1,9 @@
 /**
  * Earlier versions of a rich document.
  *
- * Operations are only added, so the past is those with dots that had been seen, until a compaction drops some. A document's
- * compaction therefore raises the floor of its text, below which `at` refuses. A `richText` has no such record, and no history.
+ * Operations are only added, so the past is those with dots that had been seen, until a compaction drops some. A
+ * document's compaction therefore raises the floor of its text, below which `at` refuses. A `richText` has no such
+ * record, and no history.
  */
 
 import { hasSeen, prefixOf } from '../../../clocks/causal-context'

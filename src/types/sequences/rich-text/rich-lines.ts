@@ -26,7 +26,10 @@ function trackLines(edit: OpenRich, before: RichTextState, changes: readonly Rep
   unmarkDeleted(edit.scope, changes)
 }
 
-/** Returns methods that put a deleted spacer at the start of each new line. A repair names the tombstone that its line feed follows. */
+/**
+ * Returns methods that put a deleted spacer at the start of each new line. A repair names the tombstone that its line
+ * feed follows.
+ */
 function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
   const edges = changes.flatMap(step => step.after ?? [])
   const insert: TextEdit['insert'] = (at, inserted) => {
@@ -73,7 +76,8 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
     if (newEnd === text.root.visible) break
     const [line = lineId(old, oldEnd), base] = originOf(winnersOf(before, oldEnd), 'block')
     setLine(edit, newEnd, line, base)
-    // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the id.
+    // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the
+    // id.
     const indices = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1, oldEnd]
     const [first, last, lineFeed] = indices.map(index => dotAtIndex(old, index)) as [Dot, Dot, Dot]
     const rest = indexBeside(text, lineFeed, false) as number

@@ -1,5 +1,6 @@
 /**
- * Finds the line feeds that concurrent edits have removed or doubled. Editors show the repaired text, and store it with their next edit.
+ * Finds the line feeds that concurrent edits have removed or doubled. Editors show the repaired text, and store it with
+ * their next edit.
  */
 
 import { type Dot, dotText } from '../../../clocks/dot'
@@ -19,7 +20,10 @@ export function formatsNear(state: RichTextState, from: number, to: number): rea
   return formatsIn(state, Math.max(from - 1, 0), Math.min(to + 1, state[0].root.visible))
 }
 
-/** Returns the repairs, as steps over the stored text. `older` needed none, and its text differs only from `first` to `last`. */
+/**
+ * Returns the repairs, as steps over the stored text. `older` needed none, and its text differs only from `first` to
+ * `last`.
+ */
 export function repairsNear(state: RichTextState, first: number, last: number, older = state): readonly Repair[] {
   const [text] = state
   const ranges = restyledRanges(older, state)

@@ -29,7 +29,10 @@ interface Spans {
 
 const lengths: Measure<RichSpan, number> = { zero: 0, of: span => span.text.length, plus: (a, b) => a + b }
 
-/** Up to this length the spans are a plain array, which `structuredClone` accepts. Copying it costs less than the rest of an edit. */
+/**
+ * Up to this length the spans are a plain array, which `structuredClone` accepts. Copying it costs less than the rest
+ * of an edit.
+ */
 const plainMax = 10_000
 
 /** Returns the spans of a state, from those of an earlier version if possible. */

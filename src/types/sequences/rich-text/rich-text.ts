@@ -46,16 +46,17 @@ export const usualMarks = {
   underline: {},
 } as const satisfies MarkRules
 
-// Litt, Lim, Kleppmann & van Hardenberg, "Peritext: A CRDT for Collaborative Rich Text Editing" (CSCW 2022), sections 3 and 4. We
-// differ: the text is in Fugue order. An unmark of a mark that does not grow extends to its neighbours, so that no piece of a link
-// grows either. Operations that later ones cover are dropped once they are stable.
+// Litt, Lim, Kleppmann & van Hardenberg, "Peritext: A CRDT for Collaborative Rich Text Editing" (CSCW 2022), sections 3
+// and 4. We differ: the text is in Fugue order. An unmark of a mark that does not grow extends to its neighbours, so
+// that no piece of a link grows either. Operations that later ones cover are dropped once they are stable.
 /**
  * Creates a collaborative text with a fixed set of formats, such as bold, links and comments.
  *
  * For editors, prefer {@link richDocument}.
  *
  * @param marks The allowed marks by name. All replicas must declare the same ones. Default: {@link usualMarks}.
- * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of range.
+ * @throws InvariantError `argument` if a name or rule is invalid, or an edit has an undeclared mark or an index out of
+ * range.
  * @throws InvariantError `value` if the value of a mark is not JSON.
  *
  * @example

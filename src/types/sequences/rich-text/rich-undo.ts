@@ -1,9 +1,9 @@
 /**
  * Undo of rich texts: letters as in a text, marks by new operations.
  *
- * Revived letters are still within their marks. An operation is taken back by writing what lies beneath it, at a rank just above
- * its own, so whatever had won over it still wins. A new operation names the one that it repeats, so that an undo of that one
- * finds it, and comments keep their ids.
+ * Revived letters are still within their marks. An operation is taken back by writing what lies beneath it, at a rank
+ * just above its own, so whatever had won over it still wins. A new operation names the one that it repeats, so that an
+ * undo of that one finds it, and comments keep their ids.
  */
 
 import { compareDots, dotText } from '../../../clocks/dot'
@@ -36,7 +36,10 @@ import { opsBetween } from './mark-search'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
 
-/** Undoes a change. For marks it takes O(log m) for each operation on their ranges, and O(1) for each one that has come since. */
+/**
+ * Undoes a change. For marks it takes O(log m) for each operation on their ranges, and O(1) for each one that has come
+ * since.
+ */
 export function inverseRich(
   scope: Scope<RichTextState>,
   before: RichTextState,
@@ -86,7 +89,10 @@ export function inverseRich(
   if (before[1].size + marks.size > 0) for (const copy of copies) restyle(scope, before, copy)
 }
 
-/** Returns the overlapping marks that a change wrote, with what has repeated them since. A mark that it only extended stays. */
+/**
+ * Returns the overlapping marks that a change wrote, with what has repeated them since. A mark that it only extended
+ * stays.
+ */
 function marksToEnd(
   written: readonly MarkEntry[],
   before: MarkState,
@@ -117,7 +123,10 @@ function cancelled(entry: MarkEntry, { start, end }: Range): MarkOp {
   return markOp(opOf(entry).name, null, start, end, null)
 }
 
-/** An operation of an earlier text, anchored at letters of the present one, which may be copies; none if they are missing. */
+/**
+ * An operation of an earlier text, anchored at letters of the present one, which may be copies; none if they are
+ * missing.
+ */
 function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Restored): MarkEntry[] {
   const move = (anchor: Anchor | null, isStart: boolean): Anchor | null | undefined => {
     if (anchor === null || locate(to, anchor)) return anchor

@@ -19,11 +19,17 @@ export type { RichSpan }
 /** The value of a rich text: its plain text and its formatted spans. */
 export interface RichValue<Marks = Readonly<Record<string, Json>>> {
   readonly text: string
-  /** The text, split where the formatting changes. No span is empty. With more than 10,000 spans it is a Proxy: clone `[...spans]`. */
+  /**
+   * The text, split where the formatting changes. No span is empty. With more than 10,000 spans it is a Proxy: clone
+   * `[...spans]`.
+   */
   readonly spans: readonly RichSpan<Marks>[]
 }
 
-/** The view. O(1): `text` and `spans` are computed when they are first read, from those of an earlier version if possible. */
+/**
+ * The view. O(1): `text` and `spans` are computed when they are first read, from those of an earlier version if
+ * possible.
+ */
 export function viewRich(state: RichTextState): RichValue {
   const value: RichValue = {
     get text() {

@@ -1,9 +1,9 @@
 /**
  * Writes and reads the delta of one edit straight to and from the bytes of a stream. `write.ts` describes the format.
  *
- * The general reader makes about 80 calls for a keystroke, and a short session ends before the engine has compiled them. These
- * functions handle only the usual edits, with the same result. For anything else they return undefined, so all errors come from the
- * general code.
+ * The general reader makes about 80 calls for a keystroke, and a short session ends before the engine has compiled
+ * them. These functions handle only the usual edits, with the same result. For anything else they return undefined, so
+ * all errors come from the general code.
  */
 import { counterMax } from '../../../clocks/dot'
 import { stampMax } from '../../../clocks/hlc'
@@ -36,7 +36,10 @@ const rightOfParent = 3
 /** The last dot and the stamp of a change. */
 type End = Omit<ReadEdit, 'state'>
 
-/** Writes a message as `encodeNext` would, if the edit concerns only the writer's own characters and inserts little ASCII. */
+/**
+ * Writes a message as `encodeNext` would, if the edit concerns only the writer's own characters and inserts little
+ * ASCII.
+ */
 export function writeEditBytes(
   place: number,
   before: End,
@@ -159,8 +162,8 @@ export function readEdit(
 const noDeletions: readonly Deletion[] = []
 
 /**
- * Reads varints up to the first that is not in its shortest form, and stops before any could be packed. It also stops at one of
- * more than 28 bits: a single large number would make the engine compile all code that follows again.
+ * Reads varints up to the first that is not in its shortest form, and stops before any could be packed. It also stops
+ * at one of more than 28 bits: a single large number would make the engine compile all code that follows again.
  */
 function varintsOf(bytes: Uint8Array): number[] {
   const numbers: number[] = []

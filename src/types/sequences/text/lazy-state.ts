@@ -1,8 +1,8 @@
 /**
  * States that are built when a part of them is first read: the delta of one edit, and a text with a tail.
  *
- * Each caches the result in a private field, which stays writable in a frozen version and is left out of its copies. The
- * constructor sets it, or the engine would take it for a constant and discard compiled code at the first read.
+ * Each caches the result in a private field, which stays writable in a frozen version and is left out of its copies.
+ * The constructor sets it, or the engine would take it for a constant and discard compiled code at the first read.
  */
 import { emptyState, type SequenceState } from '../state'
 

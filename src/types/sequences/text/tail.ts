@@ -1,8 +1,9 @@
 /**
  * The tail of a text: the last edit of one writer, kept beside the tree.
  *
- * Most edits continue the one before: they type the next character, or delete the next one in the same direction. Such an edit
- * only extends the tail, with no search and no copied path. Any other edit folds the tail into the tree, and starts a new one.
+ * Most edits continue the one before: they type the next character, or delete the next one in the same direction. Such
+ * an edit only extends the tail, with no search and no copied path. Any other edit folds the tail into the tree, and
+ * starts a new one.
  */
 
 import type { ReplicaId } from '../../../clocks/replica-id'
@@ -45,7 +46,10 @@ export interface Tail extends LazyState {
 
 const TailRecord = /* @__PURE__ */ withPrototype(
   class TailRecord {
-    /** Points into `base`, at the element before the typed text or at the span of the deleted text. Null once that is folded. */
+    /**
+     * Points into `base`, at the element before the typed text or at the span of the deleted text. Null once that is
+     * folded.
+     */
     #path: Path<string> | null
     #folded: State | null
 
@@ -221,8 +225,8 @@ export function editTree(
 }
 
 /**
- * A tail keeps the tree before it alive, also once it is folded. That would add half to a short text, and double the string of a
- * text of one span. A text that is being read gains nothing, since each read folds its tail.
+ * A tail keeps the tree before it alive, also once it is folded. That would add half to a short text, and double the
+ * string of a text of one span. A text that is being read gains nothing, since each read folds its tail.
  */
 function gainsByTail(root: Node<string>): boolean {
   return root.visible > 255 && root.spans.length !== 1 && !wasRead(root)

@@ -1,7 +1,8 @@
 /**
  * The value of a text. Each node of the tree caches its string, so after an edit only one path is joined again.
  *
- * Engines join and slice long strings without copying them. So the first read makes one string, and gives each node a slice of it.
+ * Engines join and slice long strings without copying them. So the first read makes one string, and gives each node a
+ * slice of it.
  */
 import { isWellFormed } from '../../../clocks/replica-id'
 import { eachSpan, type Node } from '../span-tree'

@@ -28,22 +28,29 @@ export { viewText }
 export type TextState = SequenceState<string>
 
 /**
- * The methods that edit a text inside a change. Indices and counts are UTF-16 units, and reflect earlier edits in the same change.
+ * The methods that edit a text inside a change. Indices and counts are UTF-16 units, and reflect earlier edits in the
+ * same change.
  *
- * @throws InvariantError `argument` if an index or count is out of range or not an integer, or the text is not a string.
+ * @throws InvariantError `argument` if an index or count is out of range or not an integer, or the text is not a
+ * string.
  */
 export interface TextEdit {
   /** The current length in UTF-16 units. */
   readonly length: number
   // Takes one dot for each unit. O(log n), plus the length of the text.
-  /** Inserts text at `index`. An index inside a surrogate pair moves to its start, and lone surrogates become U+FFFD. */
+  /**
+   * Inserts text at `index`. An index inside a surrogate pair moves to its start, and lone surrogates become U+FFFD.
+   */
   insert(index: number, text: string): void
   // Takes one dot for each part of a run. O(log n + d) for d spans in the range.
   /** Deletes `count` units, starting at `index`. Default count: 1. A surrogate pair is always deleted whole. */
   delete(index: number, count?: number): void
   /** Replaces `count` units at `index` with `text`. Concurrent insertions into that range are kept. */
   replace(index: number, count: number, text: string): void
-  /** Sets the whole text by editing only the parts that differ, so concurrent insertions are kept. Use it for form inputs. */
+  /**
+   * Sets the whole text by editing only the parts that differ, so concurrent insertions are kept. Use it for form
+   * inputs.
+   */
   set(text: string): void
   /** Deletes the whole text. Concurrent insertions are kept. */
   clear(): void
@@ -52,10 +59,10 @@ export interface TextEdit {
 /** The type that {@link text} returns. */
 export interface Text extends Crdt<TextState, string, TextEdit, 'causal'> {}
 
-// Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11), 2025),
-// section 4: the tree and its order. We differ: the tree has runs, not elements, as nodes, and every version of it is a value.
-// Deletions are dots of their author, so that the past can be read. A delta may arrive before its parent. Stable tombstones can be
-// dropped. Surrogate pairs are kept whole. It is Fugue, not FugueMax.
+// Weidner & Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing" (IEEE TPDS 36(11),
+// 2025), section 4: the tree and its order. We differ: the tree has runs, not elements, as nodes, and every version of
+// it is a value. Deletions are dots of their author, so that the past can be read. A delta may arrive before its
+// parent. Stable tombstones can be dropped. Surrogate pairs are kept whole. It is Fugue, not FugueMax.
 /**
  * Creates a plain text that several users can edit at the same time. Its value is a string.
  *
@@ -185,8 +192,8 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
 // What to replace in one string to get another one, without cutting surrogate pairs.
 
 /**
- * As few units as there are; a middle that differs much is one replacement. Those that would cut a surrogate pair are moved outwards, and
- * those that then touch are one.
+ * As few units as there are; a middle that differs much is one replacement. Those that would cut a surrogate pair are
+ * moved outwards, and those that then touch are one.
  */
 export function textReplacements(now: string, wanted: string): Replacement[] {
   const out: Replacement[] = []

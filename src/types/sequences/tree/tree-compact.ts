@@ -1,9 +1,9 @@
 /**
  * What causal stability allows a tree to drop: moves that can no longer matter, and deleted nodes.
  *
- * Whatever arrives later has a larger stamp than all that is stable. So the moves up to the first that is not stable stand
- * as they are for ever, and of them only the one that put each node where it is counts. A node in the trash goes as well,
- * unless a move that is not settled names something that is with it in the trash, and so may bring it back.
+ * Whatever arrives later has a larger stamp than all that is stable. So the moves up to the first that is not stable
+ * stand as they are for ever, and of them only the one that put each node where it is counts. A node in the trash goes
+ * as well, unless a move that is not settled names something that is with it in the trash, and so may bring it back.
  */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'

@@ -28,7 +28,10 @@ import {
 
 /** The methods that edit a tree inside a change. They identify nodes by id. */
 export interface TreeEdit<ChildEdit> {
-  /** Creates a node under `parent`, or a root if `parent` is null, and returns its id. Default index: after the last sibling. */
+  /**
+   * Creates a node under `parent`, or a root if `parent` is null, and returns its id. Default index: after the last
+   * sibling.
+   */
   create(parent: NodeId | null, index?: number): NodeId
   /** Returns the current child ids of `parent` in order, or the root ids if `parent` is null. */
   children(parent: NodeId | null): readonly NodeId[]
@@ -123,7 +126,10 @@ export function placeBetween(
   return id
 }
 
-/** Puts a node into the trash, wherever it is. Removes the marks that kept it, and the deletions that they have overruled. */
+/**
+ * Puts a node into the trash, wherever it is. Removes the marks that kept it, and the deletions that they have
+ * overruled.
+ */
 export function putIntoTrash(kind: TreeKind, scope: TreeScope, node: NodeId): void {
   const moves = movesIn(champGet(scope.peek(), node))
   if (moves.some(isKeepMark))

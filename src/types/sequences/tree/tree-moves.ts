@@ -1,6 +1,6 @@
 /**
- * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a late move can
- * change which moves take effect.
+ * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a
+ * late move can change which moves take effect.
  */
 import { compareDots, counterMax, type Dot, dotText } from '../../../clocks/dot'
 import { isReplicaId, type ReplicaId } from '../../../clocks/replica-id'
@@ -31,7 +31,10 @@ export type Place = NodeId | null | false
 export interface Move {
   readonly parent: Place
   readonly position: Position
-  /** Set for the mark of an edit under `onConflict: 'keep'`. It is no move; while it stands, moves into the trash do not count. */
+  /**
+   * Set for the mark of an edit under `onConflict: 'keep'`. It is no move; while it stands, moves into the trash do not
+   * count.
+   */
   readonly keeps?: true
 }
 

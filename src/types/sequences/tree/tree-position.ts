@@ -1,14 +1,17 @@
 /**
- * Where a node stands among its siblings: a path in a Fugue tree, written out, so that a position needs no other to be read.
+ * Where a node stands among its siblings: a path in a Fugue tree, written out, so that a position needs no other to be
+ * read.
  *
- * In Fugue every element hangs left or right of another one, and the order is that of an in-order walk. Positions that one
- * replica makes one behind the other form a *chain*, which takes one step of a path however long it is: one that grows right
- * stands behind what hangs on its elements, one that grows left in front. Whoever inserts goes on with the outermost chain of
- * its own that fits, so replicas that append by turns make no long paths. All that can come between two positions of a row
- * inserted at once was made by somebody who knew the row: rows inserted at the same time do not interleave.
+ * In Fugue every element hangs left or right of another one, and the order is that of an in-order walk. Positions that
+ * one replica makes one behind the other form a *chain*, which takes one step of a path however long it is: one that
+ * grows right stands behind what hangs on its elements, one that grows left in front. Whoever inserts goes on with the
+ * outermost chain of its own that fits, so replicas that append by turns make no long paths. All that can come between
+ * two positions of a row inserted at once was made by somebody who knew the row: rows inserted at the same time do not
+ * interleave.
  *
  * Source: Weidner & Kleppmann, "The Art of the Fugue" (2023). We differ: elements are not kept once nothing stands on
- * them, since each position holds its ancestors, as in list-positions; and a chain goes on also behind what hangs on it.
+ * them, since each position holds its ancestors, as in list-positions; and a chain goes on also behind what hangs on
+ * it.
  */
 import type { ReplicaId } from '../../../clocks/replica-id'
 
@@ -50,8 +53,8 @@ export function comparePositions(a: Position, b: Position): number {
 }
 
 /**
- * From this depth on, a new chain starts beside another one if the order of their ids allows it. Otherwise each writer that
- * appends would add a step to all later positions, and each page load is a writer.
+ * From this depth on, a new chain starts beside another one if the order of their ids allows it. Otherwise each writer
+ * that appends would add a step to all later positions, and each page load is a writer.
  */
 const nestedMax = 6
 
@@ -97,7 +100,10 @@ export function positionBehind(
   return fits ? close : positionBetween(before, after, id, counter)
 }
 
-/** Whether the later of two neighbours hangs right of the earlier one, stands further on in a chain that grows right, or has passed one. */
+/**
+ * Whether the later of two neighbours hangs right of the earlier one, stands further on in a chain that grows right, or
+ * has passed one.
+ */
 function hangsRight(before: Position, after: Position): boolean {
   const common = sharedSteps(before, after)
   const step = after[common]

@@ -1,6 +1,6 @@
 /**
- * A forest of plain objects as edits of a tree: nodes with an id go where they are wanted, those without one are created, and
- * those that are not wanted go into the trash.
+ * A forest of plain objects as edits of a tree: nodes with an id go where they are wanted, those without one are
+ * created, and those that are not wanted go into the trash.
  */
 import { isPlainObject } from '../../../codec/value'
 import { champGet } from '../../../core/collections/champ'

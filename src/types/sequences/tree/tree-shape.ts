@@ -1,8 +1,8 @@
 /**
  * The shape of a tree: the parent and the ordered children of each node.
  *
- * It is computed from the moves and cached by the state's identity. It is never part of a state. A derived state remembers its
- * origin, so only the difference between the two is computed.
+ * It is computed from the moves and cached by the state's identity. It is never part of a state. A derived state
+ * remembers its origin, so only the difference between the two is computed.
  */
 import { attached } from '../../../core/base/attached'
 import { type BTree, bTree, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
@@ -33,7 +33,10 @@ export interface Shape {
   readonly log: MoveLog | null
   readonly placed: Placed
   readonly children: Children
-  /** The view of the nearest earlier version that was read. Its own view replaces that, or each version would keep all earlier ones. */
+  /**
+   * The view of the nearest earlier version that was read. Its own view replaces that, or each version would keep all
+   * earlier ones.
+   */
   seen: object | null
 }
 

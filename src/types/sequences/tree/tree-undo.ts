@@ -1,7 +1,8 @@
 /**
  * Undoes a change of a tree. O(k d log n) for k changed nodes at depth d, plus replaying the later moves.
  *
- * A deletion is taken out of the log. A move is undone by another move, since a compaction may have dropped the one before it.
+ * A deletion is taken out of the log. A move is undone by another move, since a compaction may have dropped the one
+ * before it.
  */
 
 import { compareDots, type Dot } from '../../../clocks/dot'
@@ -192,7 +193,10 @@ function note(undo: Undoing, old: Op): void {
   if (fresh) undo.restored.note(dotOnly(old), dotOnly(fresh))
 }
 
-/** Deletes nodes that the change created or restored, children first, unless they were moved or have got children. They keep their content. */
+/**
+ * Deletes nodes that the change created or restored, children first, unless they were moved or have got children. They
+ * keep their content.
+ */
 function undoCreations(undo: Undoing, made: readonly Op[]): void {
   const { kind, scope, was } = undo
   const going = new Map<NodeId, Op>()

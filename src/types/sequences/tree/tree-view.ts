@@ -1,6 +1,6 @@
 /**
- * What an application reads of a tree: frozen objects, of which those that differ from the version before are made anew,
- * with all above them.
+ * What an application reads of a tree: frozen objects, of which those that differ from the version before are made
+ * anew, with all above them.
  */
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'

@@ -39,20 +39,22 @@ export type TreeChildEdit<Child extends AnyCausalCrdt | null> = Child extends An
 export interface Tree<Child extends AnyCausalCrdt | null = null>
   extends Crdt<TreeState, TreeView<TreeValue<Child>>, TreeEdit<TreeChildEdit<Child>>, 'causal'> {}
 
-// Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021), sections 3 and
+// Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021),
+// sections 3 and
 // 4. We differ: a late move replays only the moves that it can affect (`tree-log.ts`). A state is a set of moves that
 // can be joined and cleared like any other. Siblings are ordered by positions in Fugue trees (Weidner & Kleppmann
 // 2023).
 // Cost: an edit is O(m + d log n) for m moves of the node and depth d. A view after an edit copies the array of
 // siblings at each level above it.
 /**
- * Creates a tree of ordered nodes that can be moved, such as folders or an outline. Concurrent moves never form a cycle.
+ * Creates a tree of ordered nodes that can be moved, such as folders or an outline. Concurrent moves never form a
+ * cycle.
  *
  * Each node holds a value of the type `child`, whose `kind` must be `causal`. Without `child`, values are null.
  *
  * @throws InvariantError `argument` if the child has another kind.
- * @throws InvariantError `argument` if an edit other than `delete` names a missing node, has an index out of range, or moves a
- * node into its own subtree.
+ * @throws InvariantError `argument` if an edit other than `delete` names a missing node, has an index out of range, or
+ * moves a node into its own subtree.
  *
  * @example
  * ```ts
@@ -73,7 +75,9 @@ export function tree(child?: AnyCausalCrdt, options?: RowOptions): Tree<never> {
   return treeWith(child ?? null, treeRules, conflictRule('tree', child, options)) as Tree<never>
 }
 
-/** How moves come to places, and siblings to positions; a parameter, so that tests can show what other rules come to. */
+/**
+ * How moves come to places, and siblings to positions; a parameter, so that tests can show what other rules come to.
+ */
 export interface TreeRules {
   readonly replay: Replay
   readonly between: typeof positionBetween
