@@ -7,7 +7,7 @@
 import { parseAst } from 'rollup/parseAst'
 
 /** No page downloads this code, or its messages are its results. */
-const keepsMessages = /^src\/(lab|planner|rooms|testing|adapters\/engine)\//
+const keepsMessages = /^src\/(lab|guarantees\/planner|rooms(?!\/client\/)|adapters\/engine)\//
 
 /**
  * The codes of a `DecodeError` that only damaged input causes. The others tell the user what to change, so they keep
