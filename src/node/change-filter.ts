@@ -45,14 +45,14 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
   readonly value: Values
 }
 
-/** A change with what its fields show without it, which rules about content need. */
+/** An incoming change with the previous values of its fields, which rules about content need. */
 export interface FilteredChange extends IncomingChange {
   readonly before?: (field: string) => unknown
-  /** Returns the bytes of memory that the change adds, about. */
+  /** Returns the approximate memory that the change adds, in bytes. */
   readonly growth?: () => number
 }
 
-/** Values by field, each made when it is looked at: most rules need none. */
+/** Returns the values of fields as getters, because most rules never read them. */
 export function shownBy(fields: readonly string[], look: (field: string) => unknown): IncomingChange['value'] {
   const values = {}
   for (const field of fields) Object.defineProperty(values, field, { enumerable: true, get: () => look(field) })
@@ -60,23 +60,24 @@ export function shownBy(fields: readonly string[], look: (field: string) => unkn
 }
 
 /**
- * Returns why a change is rejected; undefined if it is allowed. `isOfRights`: nobody has made it yet, and asked is only
- * whether the peer may change these fields at all. Without fields, it asks about any strong or quorum field, also
- * through an action.
+ * Returns the reason why a change is rejected, or undefined if it is allowed.
+ *
+ * With `isOfRights` there is no change yet, and only the peer's write permission for the fields is checked. An empty
+ * list of fields then stands for any strong or quorum field, including access through an action.
  */
 export type ChangeFilter = (change: FilteredChange, isOfRights?: boolean) => string | undefined
 
-/** The part of a change that is about one field. */
+/** Restricts a change to one field. */
 export function onlyOf(change: FilteredChange, field: string): FilteredChange {
   return { ...change, data: [field], value: shownBy([field], () => change.value[field]) }
 }
 
 /**
- * Describes what replicated data would gain by a merge: only what is new, with every field that differs after it.
+ * Describes a merge for the change filter: the writers of the new changes, and every field that differs afterwards.
  *
- * Who sends a change of others together with its removal leaves no difference, and yet nobody can add it any more. So
- * with the `delta` that came, a field counts as well if something unseen is named there; and all fields do if the
- * sender may have removed what others made.
+ * A peer could send another writer's change together with its removal. No field would differ, but the real change could
+ * never be applied again. So if the received `delta` is given, a field also counts if it contains a new dot (a change
+ * id). All fields count if the sender may have removed another writer's change without a trace.
  */
 export function incomingOf(
   of: DataClass,
@@ -102,7 +103,7 @@ export function incomingOf(
   const named = fields.map(field => dotsIn(field.type, field.parts[2]))
   const touched = changed.map((is, at) => is || !contextsDisjoint(named[at]?.dots as CausalContext, news))
   const isVague = fields.some((field, at) => changed[at] && !(namesDots(field.type) && named[at]?.namesAll))
-  // Who only forwards has removed nothing.
+  // A peer that only forwards changes cannot have removed anything.
   const isHidden =
     !isVague &&
     writers.includes(from) &&
@@ -122,14 +123,17 @@ const viewIn =
   }
 
 /**
- * Whether the latest change of somebody else shows nowhere. Earlier ones are mostly gone since their writer wrote
- * again.
+ * Returns true if the latest change of a writer other than the sender is missing from the state. Earlier changes are
+ * not checked, because their own writer has usually overwritten them.
  */
 function hasLost(news: CausalContext, named: CausalContext, from: string): boolean {
   return news.ids.some(id => replicaIdParts(id).name !== from && highestOf(news, id) > highestOf(named, id))
 }
 
-/** The types whose states name each change that stands. Texts, lists and counters do not: what is new may be theirs. */
+/**
+ * Matches the types whose state contains the dot of every change still in effect. Texts, lists and counters do not, so
+ * a new dot that is found nowhere may belong to them.
+ */
 const naming =
   /^(struct|openStruct|orMap|(lww|mv)Map|(lww|mv|max|min)Register|(add|remove)WinsSet|(en|dis)ableWinsFlag|presence)$/
 
@@ -138,8 +142,8 @@ function namesDots({ tag, children }: AnyCrdt): boolean {
 }
 
 /**
- * The dots that a state names one by one, live or gone. `namesAll` is false if it carries fields, which may be of any
- * type.
+ * Returns the dots that a state lists, including tombstones. `namesAll` is false if the state has fields of another
+ * schema version, whose types may not list their dots.
  */
 export function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
   let dots: CollectedDots

@@ -1,6 +1,4 @@
-/**
- * What parts do in a step: send, persist, reply, set timers.
- */
+/** The helpers with which parts add effects to a step: messages, writes, replies and timers. */
 
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
@@ -11,14 +9,14 @@ import type { Voting } from './node-state'
 import type { Part, StepContext, Timer } from './part'
 
 /**
- * The number of a life that begins now: 51 bits, so two with one number would need an equal draw in an equal
- * millisecond of a 9-minute cycle.
+ * Returns a 51-bit id for a new instance of the node. Two ids collide only if they have the same random number and the
+ * same millisecond of a 9-minute cycle.
  */
 export function lifeIn({ monotonicMs, random }: Moment): number {
   return (monotonicMs % 524_288) * 4_294_967_296 + random + 1
 }
 
-/** Sends a message; what a node says to itself it hears in the same step. */
+/** Sends a message. A message to the node itself is delivered in the same step. */
 export function send<Message extends NodeMessage = ClassMessage | MembersMessage>(
   context: StepContext,
   to: string,
@@ -28,23 +26,22 @@ export function send<Message extends NodeMessage = ClassMessage | MembersMessage
   else context.effects.push({ kind: 'send', to, message })
 }
 
-/** Writes or deletes a record, and tells the token under which it is answered. */
+/** Writes or deletes a record. Returns the token that the `persisted` event will carry. */
 export function persist(context: StepContext, key: string, value: Uint8Array | undefined): number {
   context.effects.push({ kind: 'persist', token: ++context.token, key, value })
   return context.token
 }
 
-/** Tells that something rare was reached. */
+/** Records that a rare branch ran, for tests and the simulator. */
 export function note(context: StepContext, text: string): void {
   context.effects.push({ kind: 'note', note: text })
 }
 
-/** Answers a client. */
 export function reply(context: StepContext, operation: OperationId, outcome: Outcome<NodeReply>): void {
   context.effects.push({ kind: 'reply', operation, outcome })
 }
 
-/** Sets a timer, in place of an equal one. Its part gets it back when it runs out. */
+/** Sets a timer, replacing an equal one. The part that it names receives it when it fires. */
 export function setTimer(context: StepContext, timer: Timer, afterMs: number): void {
   context.effects.push({ kind: 'timer', timer: timer.join(' '), afterMs, detail: timer })
 }
@@ -69,10 +66,7 @@ export function persistVote(context: StepContext, key: string, value: Uint8Array
   context.voting = votingWith(context.voting, { token: persist(context, key, value) })
 }
 
-/**
- * Sends an answer once all votes are on disk. It may show what an earlier ask has stored, which a crash would take
- * back.
- */
+/** Sends an answer once all votes are on disk. Otherwise it could reveal an earlier vote that a crash then loses. */
 export function answerWhenSaved<Message extends NodeMessage = never>(
   context: StepContext,
   to: string,

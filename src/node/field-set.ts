@@ -4,20 +4,20 @@
  * Events, messages and records hold them as lists of names. An entry may also be a *rule*: "all fields except these".
  * Lists also name the declared fields that their rules cover, for error messages.
  *
- * The history of a class counts as one more field, which no rule covers. So a store without it follows the protocol of
- * `read` lists.
+ * The deleted content of eventual or causal data counts as one more field, which no rule covers. So a store without
+ * history uses the same protocol as one that may not read some fields.
  */
 
 import { memoByIdentity } from '../core/base/memo'
 import type { DataClass } from './node-message'
 
-/** Some names, or with `isInverse` all others. */
+/** The named fields, or with `isInverse` all fields except them. */
 export interface FieldSet {
   readonly names: ReadonlySet<string>
   readonly isInverse: boolean
 }
 
-/** What a rule applies to: one class of data, or all guarantees, as a `read` permission does. */
+/** The scope of a rule: eventual data, causal data, or fields of all guarantees (a `read` permission). */
 type RuleScope = DataClass | 'read'
 
 const ruleMark = '\u0001'

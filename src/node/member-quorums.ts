@@ -13,12 +13,12 @@ export function configurationOf({ epoch, members, next }: Members): Configuratio
   return jointConfiguration(configuration(majorities(members), epoch - 1), majorities(next))
 }
 
-/** Whether members make a quorum system; those that a peer has made up may not. */
+/** Returns true if the members form a valid quorum system. A list received from a peer may not. */
 export function areAble(members: Members): boolean {
   return made(() => configurationOf(members)) !== undefined
 }
 
-/** What is made of members that come from a peer; undefined when a rule forbids it. */
+/** Runs `make` on input from a peer, and returns undefined if it violates an invariant. */
 export function made<Whole>(make: () => Whole): Whole | undefined {
   try {
     return make()
@@ -28,7 +28,7 @@ export function made<Whole>(make: () => Whole): Whole | undefined {
   }
 }
 
-/** The joint epoch towards other members. Names that were removed once do not come back. */
+/** Returns the joint epoch that starts a change to the `next` members. Removed names cannot be reused. */
 export function jointMembers({ epoch, members, removed }: Members, next: readonly string[]): Members {
   invariant(next.length > 0, 'argument', () => 'Members: at least one must stay. Add another member first.')
   const back = next.find(name => removed.includes(name))
@@ -38,12 +38,12 @@ export function jointMembers({ epoch, members, removed }: Members, next: readonl
     () => `Members: ${back} was removed before. Open that store with a new replica name.`,
   )
   const joint = membersOf(epoch + 1, members, next, removed)
-  // What is decided cannot be taken back, so it must make a quorum system: this throws where it does not.
+  // Throws if they form no quorum system. After agreement it would be too late.
   configurationOf(joint)
   return joint
 }
 
-/** The epoch after a joint one. */
+/** Returns the epoch that follows a joint one, with only the next members. */
 export function settledMembers({ epoch, members, next = members, removed }: Members): Members {
   const gone = members.filter(name => !next.includes(name))
   return membersOf(epoch + 1, next, undefined, [...removed, ...gone])

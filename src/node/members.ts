@@ -1,23 +1,23 @@
 /** The members of an epoch. A larger epoch replaces a smaller one. */
 export interface Members {
-  /** 0 for a node that knows nobody yet. */
+  /** 0 until the node knows any members. */
   readonly epoch: number
   readonly members: readonly string[]
-  /** The members to be, while the epoch is joint; undefined in a settled one. */
+  /** The future members during a joint epoch, when both lists vote (as in Raft). Otherwise undefined. */
   readonly next: readonly string[] | undefined
-  /** Those that were members and are not any more, oldest first: their names are not given again. */
+  /** Former members, oldest first. Their names cannot be reused. */
   readonly removed: readonly string[]
 }
 
-/** The register that decides on the members; no strong datum may have its name. */
+/** The key of the consensus register that holds the members. No strong field may have this name. */
 export const membersKey = '/members'
-/** The record of the members as they are known here. */
+/** The storage key of the members that this node knows. */
 export const membersRecord = 'members'
 
 /** Returns true for the records that other members rely on. */
 export const isReliedOn = (key: string): boolean => /^(strong\/|quorum\/|members$|recovery\/report)/.test(key)
 
-/** Makes all of them, so that they share a hidden class. */
+/** The only constructor of `Members`, so that all share a hidden class. */
 export function membersOf(
   epoch: number,
   members: readonly string[],
@@ -27,10 +27,10 @@ export function membersOf(
   return { epoch, members, next, removed }
 }
 
-/** The members as long as none are known. */
+/** The value before any members are known. */
 export const nobody: Members = /* @__PURE__ */ membersOf(0, [])
 
-/** All who have a vote now: of a joint epoch, the members of both sides. */
+/** Returns the members that vote. In a joint epoch, these are both the current and the next members. */
 export function votersOf({ members, next }: Members): readonly string[] {
   return next === undefined ? members : [...members, ...next.filter(name => !members.includes(name))]
 }

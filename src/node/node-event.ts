@@ -1,7 +1,4 @@
-/**
- * The events, requests, replies and effects of a node: the vocabulary of `core/base/protocol.ts`, and what a shell with
- * connections adds.
- */
+/** The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections. */
 
 import type { CausalContext } from '../clocks/causal-context'
 import type { OperationId } from '../core/base/operation-id'
@@ -20,7 +17,7 @@ import type { Broadcast } from './sync/sync'
 export type NodeEvent<Message = NodeMessage, Request = NodeRequest> =
   | Exclude<ProtocolEvent<Message, Request, Uint8Array>, { readonly kind: 'start' }>
   | NodeStart
-  /** A connection to a peer opened or closed. Everything works without being told. */
+  /** A connection to a peer opened or closed. These events are optional. */
   | (Moment & PeerEvent)
 
 /** A start, perhaps with the `uncopiedId` of the storage (see `StorageSession`). */
@@ -33,7 +30,7 @@ export type NodeStart = Extract<ProtocolEvent<never, never, Uint8Array>, { reado
 /** An action that a node requests from its host. */
 export type NodeEffect<Message = NodeMessage> =
   | ProtocolEffect<Message, NodeReply, Uint8Array>
-  /** A peer does not take a change that was made here. Said once for each. */
+  /** A peer rejected a local change. Reported once per change. */
   | {
       readonly kind: 'rejected'
       readonly peer: string
@@ -47,13 +44,13 @@ export type NodeEffect<Message = NodeMessage> =
         readonly delta: Delta<AnyCrdt>
       }
     }
-  /** Changes for many peers: only where connections are reliable, see `SyncOptions`. */
+  /** Sends changes to many peers. Only used on reliable connections, see `SyncOptions`. */
   | ({ readonly kind: 'broadcast'; readonly of: DataClass } & Broadcast)
   /** A line for the console. */
   | { readonly kind: 'warning'; readonly text: string }
   /** A problem for `onError`. */
   | { readonly kind: 'error'; readonly text: string }
-  /** What came from a peer was refused: end its connection. */
+  /** A peer sent an invalid or forbidden message, so the host must close its connection. */
   | { readonly kind: 'disconnect'; readonly peer: string; readonly reason: string }
 
 /** A request with its operation id. */
@@ -82,8 +79,8 @@ export interface MembersRequest {
 /** A request for replicated data. `E` and `C` are the types of the eventual and the causal data, as structs. */
 export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> =
   /**
-   * Changes data of one class, all of it or nothing. Answered in the same step. A recipe that throws has changed
-   * nothing. An undo names the dots that it `undoes`.
+   * Changes eventual or causal data atomically, and is answered in the same step. If the recipe throws, nothing
+   * changes. An undo lists the dots that it `undoes`.
    */
   | {
       readonly kind: 'change'
@@ -100,8 +97,8 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
       readonly undoes?: CausalContext | undefined
     }
   /**
-   * Joins what was exported elsewhere, perhaps `without` some fields; `isOwn`: what the previous node of this store
-   * had. Answered in the same step.
+   * Merges an export, which may be `without` some fields. With `isOwn`, the data comes from the previous node of this
+   * store. Answered in the same step.
    */
   | {
       readonly kind: 'join'
@@ -120,17 +117,17 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
       readonly exported?: Exported
     }
   /**
-   * Makes anew what only a node had that was removed; this one has taken in what the others have. Answered like a
-   * change.
+   * Reapplies the edits that only a removed member had (`ghost` is its state), after this node has caught up. Answered
+   * like a change.
    */
   | { readonly kind: 'offer'; readonly of: DataClass; readonly ghost: Delta<AnyCrdt> }
-  /** Makes a causal change that edits nothing: it stands for all that is here. Answered like a change. */
+  /** Makes an empty causal change, which depends on all changes received so far. Answered like a change. */
   | { readonly kind: 'attest'; readonly of: 'causal' }
-  /** Passes on what the stream of a relay engine says. Answered in the same step. */
+  /** Delivers a notice from the stream of a relay engine. Answered in the same step. */
   | { readonly kind: 'relayed'; readonly notice: Notice }
-  /** Asks the server who has saved some changes. Not answered. */
+  /** Asks the server which members have saved some changes. Not answered. */
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
-  /** Leaves the writers of this node to its next start, where the storage allows that. Not answered. */
+  /** Hands this node's writer ids over to its next start, if the storage allows that. Not answered. */
   | { readonly kind: 'leave' }
   /** Writes or sends what is batched, without waiting for its timer. Not answered. */
   | { readonly kind: 'save' }
@@ -141,16 +138,16 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
    */
   | { readonly kind: 'rewrite' }
 
-/** What a node answers when it went well. */
+/** The result of a successful request. */
 export type NodeReply =
-  /** A change: by its operation the receipt is found, also after a restart. Nothing was done if there is none. */
+  /** A change. Its operation id finds its receipt, even after a restart. It is undefined if nothing changed. */
   | { readonly kind: 'changed'; readonly operation: OperationId | undefined }
   /** A read of strong data. */
   | { readonly kind: 'data'; readonly data: { readonly [name: string]: unknown }; readonly version: number }
-  /** A change of strong data: what its function gave as result, and the register's version after it. */
+  /** A change of strong data: the result of its function, and the register's new version. */
   | { readonly kind: 'updated'; readonly result: unknown; readonly version: number }
   /** The value of a field, after the change if there was one. */
   | { readonly kind: 'shown'; readonly value: unknown }
   | { readonly kind: 'members'; readonly epoch: number; readonly members: readonly string[] }
-  /** A request of weak data. */
+  /** A request for weak data succeeded. */
   | { readonly kind: 'said' }

@@ -9,10 +9,10 @@ import type { SyncMessage } from './sync/sync-message'
 /** A group of fields that sync together: `eventual` in arrival order, `causal` in causal order. */
 export type DataClass = 'eventual' | 'causal'
 
-/** Which ask of which run an answer is for. */
+/** Identifies a request to a member, so that its answer can be matched. */
 export interface AskName {
   readonly operation: OperationId
-  /** Tells the runs of an operation, and the lives of a node, apart. */
+  /** Differs between the attempts of an operation, and between the instances of a node. */
   readonly attempt: number
   readonly call: number
 }
@@ -20,7 +20,7 @@ export interface AskName {
 /** A message from node to node. */
 export type NodeMessage = ClassMessage | FieldMessage | { readonly to: string }
 
-/** A message of the sync machine of one class. */
+/** An anti-entropy message for eventual or causal data. */
 export interface ClassMessage {
   readonly to: DataClass
   readonly sync: SyncMessage
@@ -32,7 +32,7 @@ export interface FieldMessage {
   readonly key: string
 }
 
-/** The ask would have changed what its sender may not change, or returned what it may not read. */
+/** Rejects a request because its sender lacks the write or read permission. */
 export interface DeniedMessage<To = 'strong' | 'quorum'> {
   readonly to: To
   readonly kind: 'denied'
@@ -41,9 +41,9 @@ export interface DeniedMessage<To = 'strong' | 'quorum'> {
 }
 
 export type MembersMessage =
-  /** The members as the sender knows them: sent to whoever is behind, and to all when they change. */
+  /** The members that the sender knows. Sent to a peer with an older epoch, and to all peers on a change. */
   | { readonly to: 'members'; readonly members: Members }
-  /** The sender knows no epoch after this one: whoever does, tell it. */
+  /** The sender's latest epoch. A peer that knows a later one answers with its members. */
   | { readonly to: 'members'; readonly epoch: number }
 
 export const classes: readonly DataClass[] = ['eventual', 'causal']

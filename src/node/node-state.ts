@@ -15,33 +15,29 @@ import type { SchemaState } from './schema/state'
 import type { SteadyClock } from './steady-clock'
 import type { SyncOptions } from './sync/sync'
 
-/** What a node is made with. Numbers of milliseconds and bytes have defaults. */
+/** The options of a node. All times and sizes have defaults. */
 export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> {
   /** All eventual data as one type, such as an `openStruct`. */
   readonly eventual: E
   /** All causal data as one type. */
   readonly causal: C
-  /** The fields in each register of strong data that has another name, as those of groups do. */
+  /** The fields of each strong register that is not named after its field, such as a group. */
   readonly groups?: { readonly [key: string]: readonly string[] }
   /** True if the eventual class needs causal delivery too, because a migration made one of its fields causal. */
   readonly isOrdered?: boolean
   readonly topology: Topology
-  /** How both classes are synchronized. */
+  /** The anti-entropy options for eventual and causal data. */
   readonly sync?: NodeSyncOptions
-  /** How long changes gather before they are written; 0 if left out. */
+  /** The group commit delay. Default: 0. */
   readonly groupMs?: number
-  /**
-   * Whether there is no disk: then records are asked for without their bytes, which would be made for nobody. False if
-   * left out.
-   */
+  /** True if there is no disk. Writes are then requested with empty bytes, to skip encoding. Default: false. */
   readonly isVolatile?: boolean
-  /** How often a member looks whether something can be compacted; 60,000 if left out. */
+  /** The interval at which a member checks for data to compact. Default: 60,000. */
   readonly compactMs?: number
-  /** From how many newly stable dots on it is done; 1,000 if left out. */
+  /** The number of dots that all members must have newly saved before a compaction. Default: 1,000. */
   readonly compactDots?: number
-  /** What the data may take in memory. */
   readonly limits?: StoreLimits
-  /** Decides about every change of others, before anything of it is applied; all are allowed if left out. */
+  /** Checks each incoming change before it is applied. By default, all are allowed. */
   readonly changeFilter?: ChangeFilter
 }
 
@@ -51,57 +47,53 @@ export type NodeSyncOptions = Omit<SyncOptions<AnyCrdt>, 'type' | 'delivery' | '
 /** The state that every node has. Other parts add properties of their own (`Part.initial`). */
 export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyCrdt> {
   readonly self: string
-  /** A number that no other life of the node has; 0 before the start. */
+  /** The id of this instance of the node, new with each start. It is 0 before the start. */
   readonly life: number
-  /** By how much the wall clock was ahead of the monotonic one at the last step. */
+  /** The wall clock minus the monotonic clock, at the last step. */
   readonly aheadMs: number
   readonly clock: SteadyClock
   readonly eventual: ClassState<E>
   readonly causal: ClassState<C>
-  /**
-   * All causal data that were here when this life made its last change of them: whoever has that change has all of it.
-   */
+  /** The causal past of this instance's last causal change. A replica with that change has all of it. */
   readonly past: CausalContext
-  /** What is shared with peers that do not get all fields. */
+  /** The state for peers that may read only some fields. */
   readonly partial: PartialState
   readonly outbox: OutboxState
   readonly schema: SchemaState | undefined
-  /** What becomes of the writers between two starts; undefined where each start has new ones. */
+  /** Undefined if every start uses new writer ids. */
   readonly handover: Handover | undefined
   readonly members: Members
-  /** Whether this node was told that it is a member no more. */
+  /** True once this node has learned that it was removed from the members. */
   readonly isRemoved: boolean
   readonly voting: Voting
   /** The names of the parts that the schema does not need, and that a peer or a record has asked for. */
   readonly added: readonly string[]
-  /**
-   * Whether the timer runs after which a member looks whether something can be compacted: only while something changes.
-   */
+  /** True while the compaction timer runs. Only a change starts it. */
   readonly isCompacting: boolean
-  /** The token of the last write that was asked for. */
+  /** The token of the last requested write. */
   readonly token: number
   /** The token of the last write that is on disk. */
   readonly saved: number
-  /** Keys of records that were found damaged at the start; what they held comes back from others, if they have it. */
+  /** The keys of records found damaged at the start. Peers restore their content, if they have it. */
   readonly damaged: readonly string[]
   /** Keys of records that only a newer program can read; they stay on disk as they are. */
   readonly kept: readonly string[]
 }
 
-/** The writers of a node whose storage lets the next start go on as the same ones (`handover.ts`). */
+/** The state for reusing writer ids across restarts, if the storage allows that (`handover.ts`). */
 export interface Handover {
-  /** Of the storage, see `StorageSession`. */
+  /** Identifies the storage, and differs in a copy of it. See `StorageSession`. */
   readonly uncopiedId: string
-  /** What the last start has left, until the deletion of its record is on disk. */
+  /** The writers of the previous instance. Set until the deletion of their record is on disk. */
   readonly found: FoundWriters | undefined
 }
 
 interface FoundWriters {
   readonly record: Uint8Array
   readonly writers: readonly LeftWriter[]
-  /** Of the deletion. */
+  /** The token of the write that deletes the record. */
   readonly token: number
-  /** The fields that this node lacked: others know that these writers never change them. */
+  /** The fields that this node lacked. Peers rely on these writers never changing them. */
   readonly lacks: readonly string[]
 }
 
@@ -113,14 +105,14 @@ export interface LeftWriter {
   readonly hash: number
 }
 
-/** An answer that leaves when the write of this token, and so all before it, is on disk. */
+/** An answer that is sent once all writes up to its token are on disk. */
 export interface HeldAnswer {
   readonly token: number
   readonly to: string
   readonly message: NodeMessage
 }
 
-/** The state shared by all parts that ask members. */
+/** The state shared by all parts that collect the votes of members. */
 export interface Voting {
   /** The token of the last write of a vote, a copy or the members. No answer leaves before it is on disk. */
   readonly token: number
@@ -138,7 +130,7 @@ export interface Voting {
   readonly lost: ReadonlyMap<string, string>
   /** The joint epoch that this member has started in order to catch up; 0 before that. */
   readonly renewed: number
-  /** Set while a member that has just started checks whether it lost data: the asks that wait for the result. */
+  /** The requests that wait while a restarted member checks if it lost data. Otherwise undefined. */
   readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined
   /** How fast each peer answers. Absent until the first one is measured. */
   readonly timings?: Champ<string, PeerTiming>
@@ -148,7 +140,7 @@ export interface Voting {
 export interface PeerTiming {
   /** Its latest answer times, the newest last. */
   readonly samplesMs: readonly number[]
-  /** The asks that it has not answered, oldest first. */
+  /** The requests that it has not answered, oldest first. */
   readonly asks: readonly TimedAsk[]
 }
 
@@ -158,8 +150,8 @@ interface TimedAsk {
   /** Undefined if an answer would not show how long it took. */
   readonly sentMs: number | undefined
   /**
-   * The longest time that an answer counts as. It doubles with each later ask: without those, this process may have
-   * slept.
+   * The cap on this sample, since a long wait may only mean that this process slept. Each later request shows that it
+   * was awake, and doubles the cap.
    */
   readonly mostMs: number
 }
@@ -182,7 +174,7 @@ export interface StoreLimits extends Limits {
   readonly writersMax?: number
 }
 
-/** The limits of memory with their defaults. */
+/** The memory limits, with defaults applied. */
 export type HeldLimits = Required<Pick<StoreLimits, 'fieldBytesMax' | 'storeBytesMax' | 'writersMax'>>
 
 const defaults: HeldLimits = {
@@ -191,7 +183,6 @@ const defaults: HeldLimits = {
   writersMax: 1_000_000,
 }
 
-/** The limits of memory that options ask for. */
 export function heldLimits({ fieldBytesMax, storeBytesMax, writersMax }: StoreLimits = {}): HeldLimits {
   return {
     fieldBytesMax: fieldBytesMax ?? defaults.fieldBytesMax,

@@ -48,18 +48,18 @@ export interface NodeCode extends ReplicatedCode, OutboxCode {
   readonly findPart: StepContext['findPart']
 }
 
-/** One node as a machine. */
+/** The state machine of one node. */
 export interface NodeMachine extends Machine<NodeState, NodeEvent, NodeEffect> {
   /** The parts that run in a state. */
   readonly partsIn: (state: NodeState) => readonly Part[]
 }
 
 /**
- * The machine of each node of a store.
+ * Returns a factory for the state machines of a store's nodes.
  *
- * A local change is answered in the same step and costs no bytes until it is written or sent. Each start has new
- * writers, so nothing that a crash took back is made again under the same dot. Only after a clean end may it keep its
- * writers (`handover.ts`).
+ * A local change is answered in the same step, and is not encoded until it is written or sent. Each start has new
+ * writer ids, so the id of a change lost in a crash is never reused. Only a clean shutdown lets the next start keep
+ * them (`handover.ts`).
  *
  * @throws InvariantError `schema` from the step of a start, when a record on disk is of another type; nothing is
  * changed then.
@@ -71,7 +71,7 @@ export function node(options: NodeOptions, code: NodeCode): (self: Self, own?: O
   return (self, own) => (own ? machinesOf([own(settings), ...shared], settings) : usual)(self)
 }
 
-/** Makes a part that only one node has. It comes before all others. */
+/** Creates a part that only one node has. It runs before all shared parts. */
 export type OwnPart = (settings: ReplicatedSettings) => Part
 
 function machinesOf(first: readonly Part[], settings: ReplicatedSettings & NodeCode): (self: Self) => NodeMachine {
@@ -209,7 +209,7 @@ function emptyNode(settings: ReplicatedSettings): NodeState {
   }
 }
 
-// Both copies are written out: a spread takes ten times as long.
+// This function and `stateOf` list every property, because a spread takes ten times as long.
 
 function beginStep(
   self: string,

@@ -79,7 +79,7 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   handOver?(state: NodeState & State, nowMs: number): readonly Request[]
   /** The records that it adds to a backup. */
   backup?(state: NodeState & State): readonly { readonly key: string; readonly value: Uint8Array }[]
-  /** The requests that repeat what a `quit` request would withdraw. */
+  /** Returns the requests that restore what a `quit` request withdraws, such as presence. */
   resume?(state: NodeState & State): readonly Request[]
 }
 
@@ -92,18 +92,18 @@ export interface MessageCodec<Message = NodeMessage> {
   /** Throws `DecodeError`. `kind` is set for parts that have a protocol number for each kind (`wire.ts`). */
   read(from: BlobReader, limits: Limits, kind: string | undefined): Message
   /**
-   * Adapts a message for 0ea9a66 if `isLate`, else for 4cafbd4. Both close the connection at a date among values, and
-   * the latter also at bytes. Returns undefined to drop it.
+   * Adapts a message for release 0ea9a66 if `isLate`, else for 4cafbd4. Both disconnect if a value contains a date, and
+   * the latter also if it contains bytes. Returns undefined to drop the message.
    */
   forEarlier?(message: Message, isLate: boolean): Message | undefined
 }
 
-/** What a change of members needs from a part. A finished transfer adds its key to `voting.transferred`. */
+/** The hooks that move a part's data to new members. A finished transfer adds its key to `voting.transferred`. */
 export interface Transfers<State = unknown> {
   readonly keys: readonly string[]
   /** The keys of which this member holds data. */
   held(state: State): readonly string[]
-  /** Starts to transfer a key, unless that is under way. */
+  /** Starts to transfer a key, unless its transfer is running. */
   start(context: StepContext & State, key: string): void
 }
 
@@ -120,18 +120,18 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   readonly effects: NodeEffect[]
   /** Messages to the node itself. */
   readonly local: NodeMessage[]
-  /** What classes have gained that have partial copies. */
+  /** The deltas of this step that the partial copies still need (`partial-copies.ts`). */
   readonly gained: Gained[]
-  /** What a follower's confirmed state has gained. `isUnverified` if no upstream has sent it. */
+  /** The deltas merged into a client's confirmed state in this step. `isUnverified` if no server sent them. */
   readonly joined: { readonly of: DataClass; readonly delta: Delta<AnyCrdt>; readonly isUnverified: boolean }[]
   /** If the members have changed in this step: the peer that reported them, or this node. */
   membersFrom: string | undefined
 }
 
-/** What a class of data has gained. */
+/** A delta that was merged into the eventual or causal data. */
 export interface Gained {
   readonly of: DataClass
-  /** Undefined if the news is that the class has unknown fields. */
+  /** Undefined if this only reports that the data now has fields of another schema version. */
   readonly delta: Delta<AnyCrdt> | undefined
 }
 

@@ -4,22 +4,16 @@
 import type { RowReaders } from './rows/markers'
 import type { PeerRole } from './sync/sync'
 
-/** A connection that opened or closed, without the moment. */
+/** A connection opened, closed, or changed its backpressure. */
 export type PeerEvent =
   | {
       readonly kind: 'connected'
       readonly peer: string
-      /** What the peer is to this node; undefined between equals, such as tabs. */
+      /** Undefined between equal peers, such as tabs. */
       readonly role?: PeerRole | undefined
-      /**
-       * The fields that one of the two does not receive from the other, perhaps with rules (`field-set.ts`); none if
-       * left out.
-       */
+      /** The fields that are not shared on this connection, perhaps with rules (`field-set.ts`). Default: none. */
       readonly hidden?: readonly string[] | undefined
-      /**
-       * The fields that this node cannot read, if the peer decides about that. Those that are hidden by a server if
-       * left out.
-       */
+      /** The fields that the peer does not let this node read. Default: `hidden`, if the peer is a server. */
       readonly denied?: readonly string[] | undefined
       /** The read rules that apply to the peer. */
       readonly readers?: RowReaders | undefined
@@ -40,7 +34,7 @@ export type PeerEvent =
       /** True if the connection stays, and `connected` follows with other permissions. */
       readonly isRenewed?: boolean
     }
-  /** The connection to a peer takes less than it is sent, or has caught up. */
+  /** Backpressure on the connection has started or ended. */
   | { readonly kind: 'pressed'; readonly peer: string; readonly isSlow: boolean }
 
 export type Connected = Extract<PeerEvent, { kind: 'connected' }>

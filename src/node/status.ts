@@ -1,6 +1,4 @@
-/**
- * What a node knows about itself and others, for people: plain data, computed when asked for.
- */
+/** Computes the status of a node and its peers on demand, as plain data. */
 
 import { type CausalContext, countDots, subtractContexts } from '../clocks/causal-context'
 import { votersOf } from './members'
@@ -10,12 +8,11 @@ import { shownOf } from './outbox/context'
 import { knownBy } from './outbox/queries'
 import { copyFor, peersOf } from './replicated/partial-state'
 
-/** The status of a node. */
 export interface NodeStatus {
   readonly epoch: number
   readonly members: readonly string[]
   readonly isMember: boolean
-  /** Whether it was a member and was told that it is not any more. */
+  /** True once it has learned that it was removed from the members. */
   readonly isRemoved: boolean
   readonly peers: ReadonlyMap<string, PeerStatus>
   /** Records that were found damaged at the start. */
@@ -24,19 +21,18 @@ export interface NodeStatus {
   readonly kept: readonly string[]
 }
 
-/** What is known of a peer. */
 export interface PeerStatus {
-  /** When it was heard last, by the monotonic clock; undefined for never in this life. */
+  /** The monotonic time of its last message. Undefined if there was none since the start. */
   readonly heardMs: number | undefined
-  /** How many dots are here of which it has not said that it has them, by class. */
+  /** The number of dots (units of change) that this node has and the peer has not confirmed. */
   readonly behind: Readonly<Record<DataClass, number>>
-  /** How many dots it has that are lacking here. */
+  /** The number of dots that the peer has and this node lacks. */
   readonly ahead: Readonly<Record<DataClass, number>>
-  /** Whether it runs a newer schema. */
+  /** True if it runs a newer schema. */
   readonly needsUpgrade: boolean
 }
 
-/** The status of a node. O(peers × writers). */
+/** O(peers × writers). */
 export function status(state: NodeState): NodeStatus {
   const { members, isRemoved, damaged, kept } = state
   const neighbors = state.outbox.role === 'follower' ? state.outbox.contacts.keys() : []
@@ -54,7 +50,7 @@ export function status(state: NodeState): NodeStatus {
 
 function peerStatus(state: NodeState, name: string): PeerStatus {
   const [eventual, causal] = classes.map(of => peersOf(state, of).get(name))
-  // Neighbors that each reach the server exchange only their pending changes.
+  // Two clients that both reach the server exchange only their pending changes.
   const { role, upstream, contacts } = state.outbox
   const isApart = eventual === undefined && role === 'follower' && name !== upstream && contacts.get(name)?.hello
   const [behind, ahead] = [
@@ -64,7 +60,7 @@ function peerStatus(state: NodeState, name: string): PeerStatus {
   for (const of of classes) {
     const { seen } = shownOf(state, of)
     const theirs = knownBy(state, of, name, { eventual, causal }[of]?.seen)
-    // A peer with some rows never receives the dots that its copy skips.
+    // A peer that reads only some rows never receives the dots of changes to other rows.
     const copy = copyFor(state, of, name)
     const due = copy?.isQuiet ? copy.sync.replica.seen : seen
     behind[of] = lacking(isApart ? subtractContexts(seen, state[of].sync.replica.seen) : due, theirs)
@@ -75,7 +71,6 @@ function peerStatus(state: NodeState, name: string): PeerStatus {
   return { heardMs, behind, ahead, needsUpgrade: Boolean(eventual?.needsUpgrade || causal?.needsUpgrade) }
 }
 
-/** How many dots of one are not in the other. */
 function lacking(of: CausalContext, other: CausalContext): number {
   return countDots(subtractContexts(of, other))
 }

@@ -3,7 +3,10 @@ import type { Scalar } from '../core/collections/key'
 import type { AnyShow } from './incremental'
 import { hasSameValue } from './rows'
 
-/** The input rows of one result, until the result replaces them. */
+/**
+ * A lazily computed row of `mapValues` or `join`. It holds its inputs until its first read. Versions share unchanged
+ * cells.
+ */
 export interface Cell {
   row: unknown
   /** The matching row of a join's second input. */

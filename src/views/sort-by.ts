@@ -198,7 +198,7 @@ export function compareRanks(a: Rank, b: Rank): number {
 }
 
 function compareScalars(a: Scalar, b: Scalar): number {
-  // Whatever NaN is compared with by `<`, the answer is false, so compareKeys puts an `a` that is NaN last already.
+  // `<` is always false for NaN, so `compareKeys` already sorts `a` last if it is NaN.
   return Number.isNaN(b) && typeof a === 'number' ? (Number.isNaN(a) ? 0 : -1) : compareKeys(a, b)
 }
 

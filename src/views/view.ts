@@ -86,7 +86,7 @@ export function derive<Inputs extends readonly object[], Result>(
   }
 }
 
-/** What is remembered for the first inputs: the steps on from here, and the result if there are no more inputs. */
+/** A node of the cache trie, with one level per argument. */
 interface Step<Result> {
   next(input: object): Step<Result>
   result: { readonly value: Result } | undefined

@@ -1,6 +1,7 @@
 /**
- * A store that gets its storage late, such as a second tab, merges what it had in memory into the stored data. A
- * version of another edition waits under `<class>/aside/<number>` until the store has the retired writers.
+ * A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If their
+ * editions differ (`edition.ts`), the merge is deferred until the store has received the retired writers. Meanwhile the
+ * data is saved under `<class>/aside/<number>`.
  */
 
 import { diff } from '../../replica/diff'
@@ -50,7 +51,7 @@ function keep(context: StepContext, of: DataClass, aside: readonly Aside[]): voi
   if (aside.length > 0) setTimer(context, [of, 'aside'], retryMs)
 }
 
-/** Reads the versions that an earlier start has set aside. A record that cannot be read stays as it is. */
+/** Loads the merges that an earlier start deferred. An unreadable record stays on disk. */
 export function loadAside(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
   const read = (number: number): Aside =>
     readBlobs(records.get(`${of}/aside/${number}`) as Uint8Array, noLimits, from => ({
@@ -78,7 +79,7 @@ export function mergeAside(context: StepContext, settings: ClassSettings): void 
     const edition = editionOf(replica.seen)
     if (!isReady || (edition !== '' && edition !== editionOf(version.seen))) return true
     const all = merge(type, deltaOf(replica), edition === '' ? withoutEdition(type, version) : version)
-    // It has removed nothing from the fields that it lacked.
+    // A field that the version lacked must not look as if its content was removed.
     const state = withFieldsOf(
       type,
       all.state,
@@ -88,7 +89,7 @@ export function mergeAside(context: StepContext, settings: ClassSettings): void 
     const delta = diff(type, { ...all, state }, replica)
     const next = merge(type, replica, delta)
     if (next !== replica) keepOwn(context, settings, next, delta)
-    // The record goes in the same write, so that changes which the server refuses are not offered again.
+    // Delete the record in the same write, so that changes which the server rejects are not sent again.
     if (context[of].disk.writing ?? context.outbox[of].disk.writing) return true
     write(context, settings)
     persist(context, `${of}/aside/${number}`, undefined)

@@ -1,6 +1,6 @@
 /**
- * Release 0ea9a66 replaced writers that had left only counts by one *summary writer*. Its id names the *edition* of the
- * data.
+ * Release 0ea9a66 *retired* writers whose only remaining data was counter values, and replaced them with one *summary
+ * writer*. That writer's id identifies the *edition* of the data.
  *
  * Versions of two editions are never merged. Without the retired writers, a removed element looks like one that has not
  * arrived.

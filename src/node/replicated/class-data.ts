@@ -1,6 +1,4 @@
-/**
- * One class of data in the steps of a node: what its sync machine asks for, and when what is new is written.
- */
+/** Runs the sync machine of one class of data (eventual or causal), applies its effects, and schedules writes. */
 
 import { highestOf, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
@@ -23,7 +21,7 @@ import { load } from './load'
 import { lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './without-fields'
 
-/** What happens to a sync machine, but for the moment of it. */
+/** A sync event without its clock readings and random number. */
 export type Told =
   SyncEvent<AnyCrdt> extends infer Event
     ? Event extends unknown
@@ -31,7 +29,7 @@ export type Told =
       : never
     : never
 
-/** Reads what is on disk, in the hands of a writer that is new: even incarnations are eventual, odd ones causal. */
+/** Loads the stored data, and starts the sync machine with a new writer id. */
 export function startClass(
   context: StepContext,
   settings: ClassSettings,
@@ -65,7 +63,7 @@ export function startClass(
   if (loaded.isScattered) write(context, settings)
 }
 
-/** The writer of a class in a life. */
+/** Returns the writer id of a node instance. Its incarnation is even for eventual data and odd for causal data. */
 export function writerIn({ self }: StepContext, of: DataClass, life: number): ReplicaId {
   return replicaId(self, 2 * life + (of === 'causal' ? 1 : 0))
 }
@@ -80,12 +78,12 @@ export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] 
   return { sync: machine.initial as SyncView<AnyCrdt>, disk: emptyDisk(), compactedDots: 0, aside: [] }
 }
 
-/** Lets the sync machine hear something, made for this call, and does what it asks for. */
+/** Runs the sync machine at the step's time. Mutates the input, so pass a fresh object. */
 export function tell(context: StepContext, settings: ClassSettings, told: Told): void {
   hear(context, settings, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
 }
 
-/** The same for an event that has its moment. */
+/** Runs the sync machine on a complete event, and applies its effects. */
 export function hear(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
   const { of, machine } = settings
   const { sync, disk } = context[of]
@@ -99,7 +97,7 @@ export function hear(context: StepContext, settings: ClassSettings, event: SyncE
   }
 }
 
-/** Does what a sync machine asks for, but for what concerns the data. `machine` identifies it in its timers. */
+/** Turns an effect of a sync machine into one of the node. `machine` routes timers back to that machine. */
 export function carryOut(
   context: StepContext,
   of: DataClass,
@@ -108,7 +106,7 @@ export function carryOut(
 ): void {
   switch (effect.kind) {
     case 'send':
-      // A server gets a follower's data only as entries or as a repair.
+      // A client sends data to its server only through the outbox protocol.
       if (!('bytes' in effect.message && effect.message.kind !== 'answer' && followsServer(context, effect.to)))
         send(context, effect.to, { to: of, sync: effect.message })
       break
@@ -127,7 +125,7 @@ export function carryOut(
   }
 }
 
-/** Replaces what changes most often. Written out, so that all classes share a hidden class. */
+/** Lists every property, so that all states on this hot path share a hidden class. */
 function setDisk(
   context: StepContext,
   of: DataClass,
@@ -138,7 +136,7 @@ function setDisk(
   context[of] = { sync, disk, compactedDots, aside }
 }
 
-/** What is new is written with what comes in the next moments, or behind the write that is under way. */
+/** Queues a merged delta for the next group commit, which follows the running write if there is one. */
 function keep(
   context: StepContext,
   settings: ClassSettings,
@@ -155,11 +153,11 @@ function keep(
   if (context.partial.copies.size > 0) context.gained.push({ of, delta })
   noteCarried(context, settings, delta)
   if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
-    // Nothing is safer than it is now.
+    // Without a disk, the change counts as saved immediately.
     const { seen } = sync.replica
     setDisk(context, of, savedAt(disk, seen))
     const { wallMs, monotonicMs, random } = context.moment
-    // A follower is no member, so nobody counts what it has saved.
+    // Receipts count only members, so a client need not report what it has saved.
     if (follower === undefined) hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
     return
   }
@@ -169,7 +167,10 @@ function keep(
   setDisk(context, of, gather(disk, delta, bytes, isVolatile))
 }
 
-/** Records that a class has unknown top-level fields. Peers with a `read` list must then follow again. */
+/**
+ * Records that the data has top-level fields of another schema version. Peers with a `read` list must then subscribe
+ * again.
+ */
 function noteCarried(context: StepContext, { of, type }: ClassSettings, { state }: Delta<AnyCrdt>): void {
   const { withUnknown } = context.partial
   if (carriedIn(type, state as StructState).length === 0 || withUnknown.includes(of)) return
@@ -177,7 +178,7 @@ function noteCarried(context: StepContext, { of, type }: ClassSettings, { state 
   if (context.outbox.hidesFields) context.gained.push({ of, delta: undefined })
 }
 
-/** A change that the node itself has made, or takes over as it was sent by `from`, is told and kept. */
+/** Syncs and saves a change that this node made, or that it accepted from the peer `from`. */
 export function keepOwn(
   context: StepContext,
   settings: ClassSettings,
@@ -188,7 +189,8 @@ export function keepOwn(
   const { id, seen } = next
   const { follower } = context.outbox[settings.of]
   if (follower !== undefined) {
-    // A follower's own changes are entries, so this is data from elsewhere. It reaches the authority as a repair.
+    // A client's own changes go through its outbox, so this is imported data. It stays unverified until the server has
+    // received it.
     const news = subtractContexts(seen, context[settings.of].sync.replica.seen)
     setFollower(context, settings.of, { unverified: joinContexts(follower.unverified, news) })
     markDirty(context, settings, true)
@@ -196,7 +198,7 @@ export function keepOwn(
     keep(context, settings, delta, undefined, true)
     return
   }
-  // Not when what came from outside is joined: no change of this writer has seen that.
+  // An import does not count: no change of this writer depends on it yet.
   if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
     context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
@@ -204,7 +206,7 @@ export function keepOwn(
   keep(context, settings, delta, bytes)
 }
 
-/** Writes the whole state in place of all records, unless a write is under way. */
+/** Replaces all records with a snapshot, unless a write is running. */
 export function rewrite(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
   const { disk } = context[of]
@@ -213,7 +215,7 @@ export function rewrite(context: StepContext, settings: ClassSettings): void {
   write(context, settings)
 }
 
-/** Writes what has gathered together with the outbox and the ledger, unless a write is under way. */
+/** Writes the queued deltas together with the outbox and its verdicts, unless a write is running. */
 export function write(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
   if (context[of].disk.writing !== undefined || context.outbox[of].disk.writing !== undefined) return
@@ -231,7 +233,7 @@ function writeGathered(context: StepContext, { of, type, isVolatile }: ClassSett
   setDisk(context, of, writingOf(disk, { token, record, replaced, seen, state }))
 }
 
-/** All writes up to a token are on disk. */
+/** Handles the completion of all writes up to a token. */
 export function saved(context: StepContext, settings: ClassSettings, token: number): void {
   const { of } = settings
   const { disk } = context[of]
@@ -242,13 +244,12 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
     return
   }
   setDisk(context, of, written(disk, writing))
-  // Only now: a crash that takes the new record must leave the old ones.
+  // Deleting them earlier would lose data if a crash lost the new record.
   for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)
   tell(context, settings, { kind: 'saved', seen: writing.seen })
   write(context, settings)
 }
 
-/** The classes of data of a node. */
 export type Classes = { readonly [Of in DataClass]: ClassSettings }
 
 /** A sync machine of a class: the main one, or that of the partial copy with this number. */

@@ -1,8 +1,8 @@
 /**
- * When a node compacts a class of data: what all members have on disk needs no marks any more.
+ * Decides when to compact. A change is *stable* once all members have saved it, and then needs no tombstones.
  *
- * One member does it, since others would only make the same change again. Left out: what goes (`replica/compact.ts`),
- * and what is stable (`clocks/matrix-clock.ts`).
+ * Only one member compacts, because each would make the same change. `replica/compact.ts` drops the metadata, and
+ * `clocks/matrix-clock.ts` finds the stable changes.
  */
 
 import { contextOf, countDots } from '../../clocks/causal-context'
@@ -19,13 +19,13 @@ import { keepOwn } from './class-data'
 import type { ClassSettings } from './class-settings'
 import type { ReplicatedSettings } from './settings'
 
-/** A member that was not heard for so long does not count as the one that compacts. */
+/** After this much silence from the compacting member, the next one takes over. */
 const heardWithinMs = 10_000
 
 /** How long deletions and losing writes wait for the changes of offline clients: 30 days. */
 const keptMs = 2_592_000_000
 
-/** Compacts, if this node is to do it and enough has become stable since the last time. */
+/** Compacts if this node is the compacting member, and enough changes have become stable since the last time. */
 export function compactClass(
   context: StepContext,
   settings: ClassSettings,
@@ -34,7 +34,7 @@ export function compactClass(
   const { of, type } = settings
   const { members } = context
   const { sync, compactedDots } = context[of]
-  // In a joint epoch a member may be on its way that has nothing yet.
+  // During a membership change, a new member may have no data yet.
   if (members.next !== undefined || !isFirst(context, settings, isReliable)) return
   const stable = stableVector(sync.matrix, { epoch: members.epoch, members: members.members as readonly ReplicaId[] })
   const stableDots = countDots(contextOf(stable))
@@ -47,8 +47,8 @@ export function compactClass(
 }
 
 /**
- * Only members count for what is stable. A client may have been offline, and have typed into a range that they have
- * deleted.
+ * Returns a type whose compaction keeps the tombstones that clients need. Stability counts only members, and an offline
+ * client may have typed into a range that they deleted.
  */
 export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
   const keepsAfter = hlcTick(0 as Stamp, Math.max(0, Math.floor(nowMs) - keptMs))
@@ -56,7 +56,7 @@ export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
   return { ...type, compact: (state, horizon) => type.compact(state, open(horizon)) }
 }
 
-/** Whether no member of a smaller name is there. */
+/** Returns true if this node has the smallest name among the reachable members. */
 function isFirst(
   { self, members, moment, ...context }: StepContext,
   { of }: ClassSettings,

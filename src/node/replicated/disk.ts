@@ -1,9 +1,8 @@
 /**
- * What of a class of data goes to disk: one record for all that was made and joined since the last, merged with its
- * neighbours while they are small.
+ * The log of records that stores eventual or causal data. Each write adds one record with all deltas since the last
+ * write. Small adjacent records are merged, as in an LSM tree.
  *
- * So reading costs what the state costs, and no write costs the state. Left out: when to write (`class-data.ts`), and
- * the start (`load.ts`).
+ * So loading is O(state), and no single write is. `class-data.ts` decides when to write, and `load.ts` reads the log.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -16,26 +15,23 @@ import type { DataClass } from '../node-message'
 import { bytesOf, isLong } from '../sync/item-size'
 import type { ClassDisk, DiskRecord, Gathered, Writing } from './class-state'
 
-/** Records up to this size are merged with their neighbours: some milliseconds of work at most. */
+/** The size limit of a merged record, which keeps a merge within a few milliseconds. */
 const mergedMax = 65_536
-/** A smaller record is soon merged again, so it is not worth packing. */
+/** A smaller record is soon merged again, so it is not worth compressing. */
 const shortLivedMax = 512
-/** The size of a record whose content the next write has anyway. */
+/** A `size` that marks a record whose content is already part of the next write. */
 const held = -1
 
-/** A disk that holds nothing. */
 export const emptyDisk: () => ClassDisk<never> = /* @__PURE__ */ once(() => {
   return { gathered: undefined, writing: undefined, records: [], next: 1, saved: emptyContext(), isReplaced: false }
 })
 
-/**
- * The key of a record. That of one which replaces all before it says so, since it must not be read together with them.
- */
+/** A record that supersedes all earlier ones has a special key, so that loading does not merge it with them. */
 export function recordKey(of: DataClass, number: number | '', isWhole = false): string {
   return isWhole ? `${of}/whole/${number}` : `${of}/${number}`
 }
 
-/** Adds a delta to what waits for the next write; where nothing is kept, that something waits is enough. */
+/** Queues a delta for the next write. Without a disk, only the last one is kept, as a sign that a write is due. */
 export function gather<T extends AnyCrdt>(
   { gathered, writing, records, next, saved, isReplaced }: ClassDisk<T>,
   delta: Delta<T>,
@@ -47,8 +43,8 @@ export function gather<T extends AnyCrdt>(
 }
 
 /**
- * The next record, with its bytes, which are none where nothing is kept; undefined when there is nothing to write or a
- * write is under way.
+ * Returns the next record, or undefined if nothing is queued or a write is running. Without a disk, its bytes are
+ * empty.
  */
 export function nextRecord<T extends AnyCrdt>(
   type: T,
@@ -65,7 +61,7 @@ export function nextRecord<T extends AnyCrdt>(
   const own = weightOf(type, delta, bytes)
   let size = own
   let from = records.length
-  // A neighbour that is much larger stays: so each byte is written a number of times that grows with the logarithm.
+  // A much larger record is not merged, so each byte is written O(log n) times.
   for (; from > 0; from--) {
     const neighbour = records[from - 1] as DiskRecord<T>
     if (neighbour.size === held) continue
@@ -82,19 +78,19 @@ export function nextRecord<T extends AnyCrdt>(
 }
 
 /**
- * Returns the size that a record counts as. Repetitive text packs to almost nothing, and must not be packed again with
- * each keystroke.
+ * Returns the size that decides about merging. Repetitive text compresses to almost nothing, but must not be compressed
+ * again with each keystroke.
  */
 export function weightOf<T extends AnyCrdt>(type: T, { state }: Delta<T>, { length }: Uint8Array): number {
   return length > mergedMax / 2 ? length : Math.max(length, bytesOf(type, state) >> 2)
 }
 
-/** A long text is stored as it is: to pack it would hold up everything else. */
+/** A large delta uses fast encoding, because full compression would block the node. */
 function encodeRecord<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array {
   return isLong(type, delta.state) ? encodeQuickly(type, delta) : encode(type, delta)
 }
 
-/** Oldest first, so that what a delta removes is there. */
+/** Merges the oldest first, so that each removal finds its target. */
 function joinOf<T extends AnyCrdt>(type: T, gathered: Gathered<T>): Delta<T> {
   if (gathered.older === undefined) return gathered.delta
   const deltas: Delta<T>[] = []
@@ -102,7 +98,7 @@ function joinOf<T extends AnyCrdt>(type: T, gathered: Gathered<T>): Delta<T> {
   return deltas.reduceRight((joined, delta) => merge(type, joined, delta))
 }
 
-/** A record; what it holds is remembered while it is small. */
+/** Only a small record keeps its content in memory. */
 export function recordOf<T extends AnyCrdt>(
   number: number,
   size: number,
@@ -112,7 +108,7 @@ export function recordOf<T extends AnyCrdt>(
   return { number, size, delta: size > mergedMax / 2 ? undefined : delta, isWhole }
 }
 
-/** A write has begun. */
+/** Returns the state after a write has started. */
 export function writingOf<T extends AnyCrdt>(
   { records, next, saved }: ClassDisk<T>,
   writing: Writing<T>,
@@ -120,7 +116,7 @@ export function writingOf<T extends AnyCrdt>(
   return { gathered: undefined, writing, records, next: next + 1, saved, isReplaced: false }
 }
 
-/** A disk that would have all of this after a crash. */
+/** Returns the state in which these changes count as saved. */
 export function savedAt<T extends AnyCrdt>(
   { gathered, writing, records, next, isReplaced }: ClassDisk<T>,
   saved: CausalContext,
@@ -128,7 +124,7 @@ export function savedAt<T extends AnyCrdt>(
   return { gathered, writing, records, next, saved, isReplaced }
 }
 
-/** A write is on disk. */
+/** Returns the state after a write has completed. */
 export function written<T extends AnyCrdt>(
   { gathered, records, next, isReplaced }: ClassDisk<T>,
   { record, replaced, seen }: Writing<T>,
@@ -137,13 +133,13 @@ export function written<T extends AnyCrdt>(
   return { gathered, writing: undefined, records: [...kept, record], next, saved: seen, isReplaced }
 }
 
-/** A disk on which the whole state is to be written in place of all records. */
+/** Queues a snapshot that will replace all records. */
 export function rewritten<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>): ClassDisk<T> {
   const gathered = { delta: deltaOf(version), bytes: undefined, older: undefined }
   return { ...disk, gathered, records: disk.records.map(withoutContent) }
 }
 
-/** A disk whose content does not count any more: another version is to be written in place of it. */
+/** Discards the stored data, and queues a different version to replace it. */
 export function replaced<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>): ClassDisk<T> {
   const { writing } = disk
   return {

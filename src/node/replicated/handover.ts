@@ -1,11 +1,10 @@
 /**
- * Hands the writers of a node over to its next start, so that a page that is reloaded ten times does not add ten
- * writers to its data.
+ * Hands a node's writer ids over to its next start, so that ten page reloads do not add ten writers to the data.
  *
- * A node that ends writes a record that names its writers and their last changes, and uses new writers from then on.
- * The next start deletes the record. Once that is on disk, and only if exactly these changes are here, it goes on as
- * the same writers. So at any moment at most one node may use them, also after a crash. Left out: storages that can be
- * copied or restored; they have no `uncopiedId`.
+ * On shutdown, a node saves a record with its writer ids and their last changes, and switches to new ids. The next
+ * start deletes the record. It adopts the ids once the deletion is on disk, and only if it has exactly those changes.
+ * So at most one node uses an id at any time, even after a crash. Storages that can be copied or restored have no
+ * `uncopiedId`, and never reuse ids.
  */
 
 import { emptyContext, highestOf, prefixOf } from '../../clocks/causal-context'
@@ -30,10 +29,10 @@ import type { ClassSettings } from './class-settings'
 /** The key of the record. Releases that do not know it leave it as it is. */
 export const writersRecord = 'writers'
 
-/** How long writers are kept. Browsers may restore a backup of a whole device with its open tabs, but not so soon. */
+/** The record expires, because a device backup may restore a browser with its open tabs. That takes over an hour. */
 const keptMs = 3_600_000
 
-/** Looks for writers at the start. */
+/** Reads and deletes the record of the previous instance. */
 export function findWriters(context: StepContext, { records, uncopiedId, wallMs }: NodeStart): void {
   if (uncopiedId === undefined) return
   context.handover = { uncopiedId, found: undefined }
@@ -44,9 +43,7 @@ export function findWriters(context: StepContext, { records, uncopiedId, wallMs 
   context.handover = { uncopiedId, found: { record, writers, token, lacks: context.partial.lacks } }
 }
 
-/**
- * Goes on as the writers that were found, if all writes up to this token are on disk and their record is among them.
- */
+/** Adopts the previous writer ids, once the deletion of their record is on disk. */
 export function takeOver(context: StepContext, settings: Classes, token: number): void {
   const { uncopiedId, found } = context.handover ?? {}
   if (uncopiedId === undefined || found === undefined || found.token > token) return
@@ -61,7 +58,7 @@ export function takeOver(context: StepContext, settings: Classes, token: number)
   }
 }
 
-/** Leaves the writers to the next start, once all that they did is on disk or on its way there; nothing before. */
+/** Saves the writer ids for the next start. Does nothing while changes are still queued for writing. */
 export function leaveWriters(context: StepContext, settings: Classes): void {
   const { uncopiedId, found } = context.handover ?? {}
   if (
@@ -92,7 +89,7 @@ function lastOf(of: DataClass, { id, chains }: Replica<AnyCrdt>): readonly LeftW
   return last === undefined ? [] : [{ of, id, counter: last.counter, hash: last.hash }]
 }
 
-/** Whether all changes of a writer are here, up to its last one, and no others. */
+/** Returns true if the replica has exactly the writer's changes up to the recorded one. */
 function endsWith({ seen, ahead, chains }: Replica<AnyCrdt>, { id, counter, hash }: LeftWriter): boolean {
   const last = getOf(chains, id)?.at(-1)
   const isWhole = prefixOf(seen, id) === counter && highestOf(seen, id) === counter && highestOf(ahead, id) <= counter
@@ -112,7 +109,7 @@ function encodeWriters(uncopiedId: string, wallMs: number, writers: readonly Lef
   return to.done()
 }
 
-/** The writers in a record; none if it is too old, or the storage is a copy of the one that it was written to. */
+/** Returns no writers if the record has expired, or if the storage is a copy. */
 function decodeWriters(record: Uint8Array, uncopiedId: string, wallMs: number): readonly LeftWriter[] {
   const head = byteReader(record, 0, record.length)
   try {

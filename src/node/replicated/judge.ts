@@ -24,7 +24,7 @@ export function judge(
   { before, after }: Versions<AnyCrdt>,
   delta?: Delta<AnyCrdt>,
 ): Rejection | undefined {
-  // Counting takes longer than a keystroke does.
+  // Measuring memory takes longer than a keystroke, so small changes use a fixed estimate.
   const growth = (): number =>
     delta && bytesOf(type, delta.state) < smallBytes ? smallBytes : heapSize(after.state) - heapSize(before.state)
   const change = Object.assign(incomingOf(of, from, type, before, after, delta), { growth })
@@ -32,7 +32,7 @@ export function judge(
   if (reason === undefined) return undefined
   // Most callers only search for the first rejected change, and need no fields.
   const data = once(() => {
-    // Changes of several writers that the sender could have made itself: no field is at fault.
+    // If the sender could have made these changes itself, a writer is at fault and not a field.
     if (change.writers.length > 1 && filter({ ...change, writers: [from] }) === undefined) return []
     // Usually one of several fields is the reason.
     const rejected = change.data.filter(name => change.data.length > 1 && filter(onlyOf(change, name)) !== undefined)

@@ -1,6 +1,4 @@
-/**
- * Stores and changes the list of fields that this node lacks.
- */
+/** Stores and updates the list of fields that this node lacks because it may not read them. */
 
 import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'

@@ -1,5 +1,6 @@
 /**
- * What of a class of data is found on disk at the start: joined, or kept for a newer program, or left out as damaged.
+ * Loads eventual or causal data at the start. Each record is merged, kept unread for a newer release, or dropped as
+ * damaged.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -17,31 +18,29 @@ import { emptyDisk, recordKey, recordOf, weightOf } from './disk'
 /** A start that finds more records than this writes the whole state as one. */
 const recordsMax = 64
 
-/** What was found on disk at the start. */
 export interface Loaded<T extends AnyCrdt> {
   readonly version: Delta<T>
   readonly disk: ClassDisk<T>
   /** Keys of records that could not be read. */
   readonly damaged: readonly string[]
-  /** Keys of records that are whole, but only a newer program can read, and of causal ones that may build on them. */
+  /** Keys of intact records that only a newer release can read, and of causal records that may depend on them. */
   readonly kept: readonly string[]
-  /** Keys of records that are of no use. */
+  /** Keys of records to delete. */
   readonly useless: readonly string[]
-  /** Keys of marks that are to be made: nothing that is written from now on builds on these records. */
+  /** Keys of markers to write (see `markKey`). */
   readonly marks: readonly string[]
-  /** Whether the whole had better be written anew. */
+  /** True if there are so many records that a snapshot should replace them. */
   readonly isScattered: boolean
 }
 
 /**
- * Reads and joins all records of a class, but for those of a newer format, which stay as they are.
+ * Reads and merges all records, except those in a newer format, which are *kept* unread.
  *
- * Each key is written once and then deleted. So of a torn write nothing is there, and a record that is there although
- * it is called torn was being deleted: it is whole.
+ * Each key is written once and later deleted. So a torn write leaves no bytes. If a key reported as torn has bytes, its
+ * deletion was interrupted and it is intact.
  *
- * A causal record that comes after a damaged one might hold effects without their causes, and so might one after a kept
- * one. What a program writes that could not read the kept ones does not build on them, which marks say; so marked ones
- * are read last.
+ * A causal record after a damaged or kept one may lack its causes, so it is not merged. But later writes of this
+ * release cannot depend on records that it could not read. So kept records get a marker, and are read last.
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
@@ -57,8 +56,7 @@ export function load<T extends AnyCrdt>(
   const wholes = numbersOf(recordKey(of, '', true), keys)
   const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
   const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
-  // If a record that replaces the earlier ones is damaged, those are read. One with the right checksum is decoded once,
-  // in its turn.
+  // Start at the latest snapshot that is not damaged. A valid checksum is enough here, to avoid decoding it twice.
   const start = wholes.findLast(number => {
     const bytes = records.get(keyOf(number))
     return bytes !== undefined && (isWhole(bytes) || read(type, keyOf(number), bytes) !== 'damaged')
@@ -111,22 +109,19 @@ export function load<T extends AnyCrdt>(
   }
 }
 
-/**
- * An empty record that says of a kept one: what was written after it by a program that could not read it does not build
- * on it.
- */
+/** Returns the key of an empty record that marks a kept one: later records were written without reading it. */
 function markKey(of: DataClass, number: number | ''): string {
   return `${of}/kept/${number}`
 }
 
-/** The numbers of the records whose keys begin so, ascending. */
+/** Returns the numbers of the records with a key prefix, ascending. */
 export function numbersOf(prefix: string, keys: readonly string[]): readonly number[] {
   const numbers = keys.filter(key => key.startsWith(prefix)).map(key => Number(key.slice(prefix.length)))
   if (numbers.length === 0) return numbers
   return [...new Set(numbers)].filter(number => Number.isSafeInteger(number) && number > 0).sort((a, b) => a - b)
 }
 
-/** What was taken in is read again, however large it has become: limits are for what comes from others. */
+/** Stored data is read whatever its size. Limits apply only to data from peers. */
 export const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
 
 function read<T extends AnyCrdt>(
@@ -147,7 +142,7 @@ function read<T extends AnyCrdt>(
     invariant(code !== 'upgrade' || schemas === undefined, 'schema', () => {
       return `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. Keep it in the schema, or remove it with evolve(previousSchema, …) and removed() of meldkit/schema. Nothing was written.`
     })
-    // What is whole was written so. Even if a mistake of this program is why it cannot be read, a later one can.
+    // A valid checksum means that it was written like this. If a bug prevents reading it, a later release may succeed.
     return code === 'version' || isWhole(bytes) ? 'kept' : 'damaged'
   }
 }

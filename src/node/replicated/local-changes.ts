@@ -44,7 +44,7 @@ export function edit(context: StepContext, settings: Replicated, asked: Edit): O
   if (context.life === 0) return failed('The node has not started.')
   if (asked.kind === 'offer' && !fitsEdition(context[of].sync.replica, asked.ghost)) return failed(otherHistory)
   const before = shownOf(context, of)
-  // Missing code is no error of the change, so it is requested first.
+  // Request the lazy module outside `try`, so that a missing module does not fail the change.
   if (asked.kind === 'offer') settings.offer()
   let made: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>]
   try {
@@ -72,7 +72,7 @@ export function edit(context: StepContext, settings: Replicated, asked: Edit): O
   return changed(last === highestOf(before.seen, id) ? undefined : (`${id}/${last}` as OperationId))
 }
 
-/** Joins what was exported elsewhere, unless it is a fork or does not fit. It goes on to peers like a change. */
+/** Merges an export, unless it is a fork or exceeds a limit. Peers receive it like a change. */
 export function join(context: StepContext, settings: Replicated, asked: Asked<'join'>): Outcome<NodeReply> {
   const { of, isOwn, without = [], exported } = asked
   const { type } = settings[of]
@@ -99,7 +99,7 @@ export function join(context: StepContext, settings: Replicated, asked: Asked<'j
   }
 }
 
-/** Why a change that is made here does not fit. */
+/** Returns the reason why a local change is not allowed: a field that this node cannot read, or a memory limit. */
 function ownProblem(
   context: StepContext,
   settings: Replicated,

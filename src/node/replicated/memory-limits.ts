@@ -1,9 +1,9 @@
 /**
- * What a field and a store may hold in memory: a change that would exceed it is rejected, whoever makes it.
+ * Enforces the memory limits of a field and of a store, for local and incoming changes alike.
  *
- * Counted is the state with all that is kept of deleted content, and the history of writers. To count costs more than a
- * keystroke, so of the latest version it is known how much it takes at most: what was counted last, and what was added
- * since, estimated high. Only where that does not fit is it counted again.
+ * The state, its tombstones and the history of writers all count. Measuring them takes longer than a keystroke, so the
+ * latest version has an upper bound: the last measurement plus a high estimate for each change since. The state is
+ * measured again only when that bound exceeds a limit.
  */
 
 import { type CausalContext, emptyContext, type Runs } from '../../clocks/causal-context'
@@ -27,14 +27,13 @@ import type { Room } from '../sync/decode-limit'
 import { bytesOf } from '../sync/item-size'
 import { carries, eachLeaf, fieldsAcross } from '../sync/leaf-fields'
 
-/** A change of one class of data. */
+/** A change of eventual or causal data. */
 export interface Growth {
   readonly type: AnyCrdt
   readonly before: Delta<AnyCrdt>
   readonly after: Delta<AnyCrdt>
-  /** What led from one to the other. */
   readonly delta: Delta<AnyCrdt>
-  /** The bytes of memory that the other data of the store take. */
+  /** The memory of the store's other data, in bytes. */
   readonly elsewhere: number
 }
 
@@ -44,18 +43,21 @@ export interface Growth {
  */
 const bounds = /* @__PURE__ */ new WeakMap<object, number>()
 const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Number.POSITIVE_INFINITY }
-/** No byte that a type writes takes more in memory, nor does what a change adds around them. */
+/** Upper bounds on the memory for each encoded byte, and on the overhead of a change. */
 const bytesPerByte = 128
 const bytesPerChange = 2048
-/** What removals may add beyond a limit: they leave marks until a compaction. */
+/**
+ * Removals leave tombstones until a compaction. So they may exceed a limit by this factor, and then by these bytes
+ * each.
+ */
 const marksShare = 1.25
 const marksBytes = 4096
-/** What a message may always take while it is read: it may only remove. */
+/** Decoding a message may always take this much memory, so that a full store can receive removals. */
 const removalBytes = 4 * 1024 * 1024
 /** Each unknown field outside maps and lists slows down every change, however small it is. */
 const unknownFieldsMax = 2000
 
-/** Why a change does not fit; undefined if it does. What only removes fits always. O(change). */
+/** Returns the reason why a change exceeds a limit, or undefined. Removals have extra room. O(change). */
 export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefined {
   const { type, before, after, delta, elsewhere } = growth
   const { state, seen } = after
@@ -89,7 +91,7 @@ function remember({ before, after }: Growth, bytes: number): undefined {
   last.bytes = bytes
 }
 
-/** What a version takes in memory with its history. */
+/** Returns the memory of a version, including its history of writers. */
 export const sizeOfVersion = ({ state, seen }: Delta<AnyCrdt>): number =>
   sizeOfPart(state as object) + historyBytes(seen)
 
@@ -98,7 +100,7 @@ function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContex
   return bytes <= fieldBytesMax && all + elsewhere <= storeBytesMax && countReplicas(seen) <= writersMax
 }
 
-/** The bytes that what was seen takes, with the marks of its chains. */
+/** Estimates the memory of a causal context and of the writers' hash chains. */
 const historyBytes = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
   all => all.reduce((sum, runs) => sum + 200 + 50 * runs.length, 0),
   parts => parts.reduce((sum, bytes) => sum + bytes, 0),
@@ -137,7 +139,7 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   return `The history would name ${writers} writers, and this store allows at most ${writersMax}. Nothing was changed. Raise limits.writersMax in the options of this store.`
 }
 
-/** Something that takes more than before, and more than it may. */
+/** The memory of a field or store before and after a change, and its limit. */
 interface Over {
   readonly what: string
   readonly had: number
@@ -154,14 +156,14 @@ function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): b
   )
 }
 
-/** The bytes of memory that a node's data take but for one class; weak data have bounds of their own. */
+/** Returns the memory of all data except the class `of`. Weak data has its own limits. */
 export function elsewhere(data: DataOf, of: DataClass): number {
   let bytes = sizeOfVersion(shownOf(data, of === 'eventual' ? 'causal' : 'eventual'))
   for (const part of data.parts) bytes += part.bytes?.(data) ?? 0
   return bytes
 }
 
-/** Why causal data from elsewhere would not fit, with the eventual data that come with them. */
+/** Returns the reason why imported causal data would exceed a limit, counting the eventual data of the same import. */
 export function joinProblem(
   limits: HeldLimits,
   state: DataOf,
@@ -181,7 +183,10 @@ export function joinProblem(
   })
 }
 
-/** The memory that a message about a class may take, which may repeat what is here; and what the other data take. */
+/**
+ * Returns the memory available for decoding a message, and the memory of the other data. The data of the message's own
+ * class is not subtracted, because the message may repeat it.
+ */
 export function memoryFor(
   { fieldBytesMax, storeBytesMax }: HeldLimits,
   data: StepContext,

@@ -11,11 +11,11 @@ import type { AnyCrdt } from '../../types/contract'
 import { view } from '../../views/view'
 
 /**
- * Returns the replica with what only `ghost` had, as one change under fresh dots. So nothing that was compacted
- * returns. Elements of sequences whose neighbors were compacted are left out.
+ * Applies the edits that only `ghost`, the removed member's state, has. They become one new change, so compacted
+ * content does not reappear. Sequence elements whose neighbors were compacted are dropped.
  *
- * The change consists of the edits that lead to the value of the join. Undoing and redoing the ghost's changes would
- * not work: an undo looks for the rows of its own writer, and a redo would write under a name that was given up.
+ * The change consists of the edits that lead to the merged value. Undoing and redoing the old changes would not work:
+ * an undo looks for the entries of its own writer, and a redo would write under the removed name.
  *
  * @param replica has merged what the other members have.
  */

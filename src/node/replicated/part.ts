@@ -26,7 +26,7 @@ import { copyFor, emptyPartial, hiddenFor, hidesAll } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
 
-/** A burst of changes gathers this much longer, since a write costs as much as dozens of changes. */
+/** The extra write delay during a burst of changes. A write costs as much as dozens of changes. */
 const burstMs = 10
 
 export type ReplicatedTimer =
@@ -78,7 +78,7 @@ export function requestReplicated(
     for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
   else if (asked.kind === 'join') reply(context, operation, join(context, settings, asked))
   else if (isRetry === true) {
-    // A second change would be another one; whether the first was made is seen from its receipt.
+    // Running it again could apply it twice. Its receipt shows if the first attempt succeeded.
     note(context, 'retried change')
     reply(context, operation, unknown(operation, 'A local change cannot be retried. Check its receipt.'))
   } else reply(context, operation, edit(context, settings, asked as Edit))
@@ -133,7 +133,7 @@ export function tellMachines(context: StepContext, settings: Replicated, told: E
 export function replicatedTimerOut(context: StepContext, settings: Replicated, timer: ReplicatedTimer): void {
   if (timer.length === 3) {
     const told = { kind: 'timer', timer: timer[2] } as const
-    // The copy that set the timer may be gone.
+    // The copy may have ended since it set the timer.
     const copy = context.partial.copies.get(timer[1] as number)
     if (timer[1] === 'sync') tell(context, settings[timer[0]], told)
     else if (copy !== undefined) settings.peers().tellCopy(context, copy, told)

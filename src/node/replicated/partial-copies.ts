@@ -1,8 +1,8 @@
 /**
- * Sends confirmed state to peers with a `read` list or without history. Peers that lack the same share a copy, with a
- * sync machine of its own.
+ * Sends confirmed state to peers that may not read some fields or deleted content. They sync with a *partial copy*: a
+ * replica without that data, with its own sync machine. Peers with the same permissions share one.
  *
- * A copy only sends. The changes of its peers arrive whole, as entries.
+ * A copy only sends. The changes of its peers arrive through the outbox protocol.
  */
 
 import {
@@ -49,14 +49,14 @@ export function joinCopy(
   const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
   const copy = known ?? newCopy(context, settings, hidden)
   const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
-  // Single rows are up to date, and would have to wait for the changes after the snapshot.
+  // Rows that travel separately are up to date. With an old snapshot, they would wait for the changes after it.
   const sync = copy.omitted === copy.hidden ? joined.sync : withoutOldSnapshot(joined.sync)
   tellCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(told.peer) }, told)
 }
 
 const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))
 
-/** Returns a copy without the text that its peers have seen and that is deleted by now. */
+/** Removes the text that was deleted since the last peer joined, so that a new peer does not receive it. */
 function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
   // Otherwise peers that wait for a batch would need a snapshot.
   tellCopy(context, copy, { kind: 'timer', timer: 'batch' })
@@ -66,7 +66,7 @@ function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
 
 function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSettings, hidden: FieldSet): PartialCopy {
   const omitted = withMarkedMaps(hidden, of)
-  // Of a type that is no open record nothing is left, because its bytes would be of another type.
+  // Only an `openStruct` can omit some fields and stay readable. Of any other type, the copy has no fields.
   const type = openStruct(
     Object.fromEntries(whole.children.filter(([name]) => whole.isOpen && !hasField(omitted, name))),
   )
@@ -132,7 +132,10 @@ function hasNoEffect({ type, sync: { replica } }: PartialCopy, part: Delta<AnyCr
   return part.names || merge(type, replica, part).state === replica.state
 }
 
-/** Adds the dots that a quiet copy has skipped right before a change, or each of them would leave a gap for good. */
+/**
+ * Adds the dots of the skipped changes right before this one (see `isQuiet`). Each would otherwise leave a permanent
+ * gap.
+ */
 function withSkippedDots(
   context: StepContext,
   { of, sync: { replica } }: PartialCopy,
@@ -154,7 +157,7 @@ function withSkippedDots(
   return makeDelta<AnyCrdt>(part.names, seen, ahead, chains, part.stamp, part.state)
 }
 
-/** Adds what confirmed state has gained to its copies. Returns the peers that got nothing, because they must reset. */
+/** Applies a confirmed delta to the copies. Returns the peers that cannot merge it and must reset. */
 export function growCopies(
   context: StepContext,
   { of, type }: ClassSettings,

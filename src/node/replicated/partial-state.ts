@@ -17,11 +17,11 @@ export interface PartialState {
   readonly lacks: readonly string[]
   /** The fields that the last server to connect does not let this node read. */
   readonly denied: readonly string[]
-  /** By their numbers. */
+  /** Keyed by `PartialCopy.number`. */
   readonly copies: ReadonlyMap<number, PartialCopy>
   /** Counts the copies since the start. */
   readonly count: number
-  /** The classes that have carried top-level fields which this schema lacks. */
+  /** The classes that have had top-level fields of another schema version. */
   readonly withUnknown: readonly DataClass[]
 }
 
@@ -45,7 +45,7 @@ export interface PartialCopy {
   readonly peers: ReadonlySet<string>
 }
 
-/** Everything is shared with everybody. */
+/** The state in which all peers share all fields. */
 export const emptyPartial: () => PartialState = /* @__PURE__ */ once(() => {
   return { lacks: [], denied: [], copies: new Map(), count: 0, withUnknown: [] }
 })
@@ -53,7 +53,7 @@ export const emptyPartial: () => PartialState = /* @__PURE__ */ once(() => {
 /** A node, or one in the middle of a step. */
 type OfNode = { readonly partial: PartialState } & { readonly [Of in DataClass]: ClassState<AnyCrdt> }
 
-/** The copy that is synchronized with a peer; undefined if that is the whole. */
+/** Returns the copy that a peer syncs with, or undefined if the peer receives everything. */
 export function copyFor({ partial: { copies } }: OfNode, of: DataClass, peer: string): PartialCopy | undefined {
   if (copies.size > 0) for (const copy of copies.values()) if (copy.of === of && copy.peers.has(peer)) return copy
   return undefined
@@ -64,10 +64,7 @@ export function syncWith(node: OfNode, of: DataClass, peer: string): SyncView<An
   return (copyFor(node, of, peer) ?? node[of]).sync
 }
 
-/**
- * The peers of a class of data, whatever is shared with them. The same map while there are no partial copies and
- * nothing changes.
- */
+/** Returns the peers of the main machine and of all copies. Without copies, this is the machine's own map. */
 export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKnowledge> {
   const { copies } = node.partial
   const { peers } = node[of].sync
@@ -126,7 +123,6 @@ export function hidesAll(groups: Groups, key: string, hidden: readonly string[])
   return hidden.length > 0 && key !== membersKey && fieldsIn(groups, key).every(name => isHidden(hidden, name))
 }
 
-/** The state with some parts changed. */
 export function partialWith(state: PartialState, parts: Partial<PartialState>): PartialState {
   return { ...state, ...parts }
 }

@@ -1,7 +1,4 @@
-/**
- * The code of a store that sends confirmed state to others: a server, or one of several equal peers. A store loads it
- * on first use.
- */
+/** The code for sending confirmed state, which servers and equal peers need. A store loads it on first use. */
 
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

@@ -1,9 +1,4 @@
-/**
- * How far a change has come: on which disks it is, as far as this node has been told.
- *
- * Levels are data, and what is reached is a pure function of what members say that they have saved. Left out: waiting
- * for a level, which is the shell's.
- */
+/** Computes the durability of a change from what members report as saved. The store does the waiting. */
 
 import type { Dot } from '../../clocks/dot'
 import { counterOf, type VersionVector } from '../../clocks/version-vector'
@@ -76,7 +71,7 @@ export function receiptOf({ id, counter }: Dot, { own, members, savedBy }: Saved
 export function isReached({ isSaved, by, membersCount, isInEngine }: ReceiptState, level: ReceiptLevel): boolean {
   if (level === 'saved') return isSaved
   if (level === 'engine') return isInEngine === true
-  // Without members nobody can say that all have it.
+  // Without members, `all` is never reached.
   if (level === 'all') return membersCount > 0 && by.length === membersCount
   if (level === 'majority') return by.length * 2 > membersCount
   invariant(Number.isSafeInteger(level) && level >= 1, 'argument', () => {

@@ -1,7 +1,4 @@
-/**
- * What a node knows about the changes that were made on it: how far they have come, found by operation id, also after a
- * restart.
- */
+/** Finds the receipt of a local change by its operation id, even after a restart. */
 
 import { versionOf } from '../../clocks/causal-context'
 import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
@@ -13,13 +10,13 @@ import type { NodeState } from '../node-state'
 import { savedOf } from '../outbox/context'
 import { type ReceiptState, receiptOf } from './receipt-level'
 
-/** The class of data that an operation id is of: writers of eventual data have even incarnations. */
+/** The writer id in an operation id has an even incarnation for eventual data, and an odd one for causal data. */
 export function classOfOperation(operation: OperationId): DataClass {
   return replicaIdParts(operationIdParts(operation).replica as ReplicaId).incarnation % 2 === 0 ? 'eventual' : 'causal'
 }
 
 /**
- * Where a change is known to be on disk. Members count by what they have said in the current epoch.
+ * Returns the replicas known to have saved a change. Only the members' reports of the current epoch count.
  *
  * @param operation as the change was answered with; it names the last dot of the change.
  */

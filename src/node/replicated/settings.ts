@@ -30,7 +30,7 @@ export interface ReplicatedSettings {
   readonly decodeLimits: Limits
   readonly changeFilter: ChangeFilter | undefined
   readonly limits: HeldLimits
-  /** The same for changes that are made here: this node may always be one more writer. */
+  /** The limits for local changes. This node may always add itself as a writer. */
   readonly ownLimits: HeldLimits
 }
 

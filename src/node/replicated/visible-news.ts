@@ -1,6 +1,6 @@
 /**
- * Chooses what a copy without history sends for a change. docs/internals/outbox.md#clients-without-history explains the
- * cases.
+ * Chooses the delta to send to peers that may not read deleted text. A *revocation* is the undo of a deletion.
+ * docs/internals/outbox.md#clients-without-history explains the cases.
  */
 
 import { type CausalContext, contextLeq, contextsDisjoint, hasSeen } from '../../clocks/causal-context'
@@ -42,8 +42,7 @@ const deletesOwn = ({ writerLogs, pending }: SequenceState, dots: CausalContext)
   !contextsDisjoint(goneOf({ writerLogs, pending: { ...pending, gone: null } }), dots)
 
 /**
- * Returns true if a part of a change with some dots has no hidden text, and has its effect on any state without
- * history.
+ * Returns true if an edit with these dots contains no deleted text, and applies correctly to a state without history.
  */
 export function isPlainEdit(edit: unknown, dots: CausalContext): boolean {
   return sequencesIn(edit).every(
@@ -56,8 +55,9 @@ export const hasRevivals = ({ state }: Delta<AnyCrdt>): boolean => revivalsIn(st
 /**
  * Returns true if a peer without history may be unable to reach a version by a merge.
  *
- * It ends the revocation of an element that stays hidden, and that is final. A later undo shows the element with its
- * own content. But that undo may have no content, be ended, or have another child than the one that shows.
+ * If an undo leaves an element deleted, such a peer marks its revocation as ended, permanently. A later undo normally
+ * restores the element with its own content. That fails if the later undo has no content, has ended too, or has a
+ * different child value than the visible one.
  *
  * @param gained All that the peer lacks, if that is known. An ending has no dot, so otherwise each one counts as new.
  */
@@ -71,7 +71,8 @@ export function needsReset(version: Delta<AnyCrdt>, seen: CausalContext, gained 
     const mayLackHolder =
       revocations.some(each => !each.isEnded && isSeen(each)) &&
       revocations.some(each => isNewEnding(each) || (each.child !== null && !isSeen(each)))
-    // The stripped state drops an ended revocation that a later one replaces. The peer may still have it as its holder.
+    // A state without history drops an ended revocation that a later one replaces. The peer may still keep the
+    // element's content in it.
     const isReplaced = ({ by, last }: Revocation<unknown>): boolean =>
       last > 0 && revocations.some(each => each.by === by && each.last > last)
     return mayLackHolder || revocations.some(each => isNewEnding(each) && isSeen(each) && isReplaced(each))

@@ -5,12 +5,12 @@ import type { StructState } from '../../types/struct'
 import { type FieldSet, hasField, isEmpty } from '../field-set'
 import { namesHeld } from '../sync/leaf-fields'
 
-/** Returns those of some fields in which a version holds something. */
+/** Returns the names among `fields` that are not empty in a version. */
 export function heldOf(type: AnyCrdt, { state }: Delta<AnyCrdt>, fields: FieldSet): readonly string[] {
   return isEmpty(fields) ? [] : namesHeld(type, state).filter(name => hasField(fields, name))
 }
 
-/** The same version with nothing in some fields. */
+/** Returns the version with some fields emptied. */
 export function withoutFields<Version extends Delta<AnyCrdt>>(
   type: AnyCrdt,
   version: Version,

@@ -14,13 +14,13 @@ export interface Description {
   readonly fields: readonly DescribedField[]
 }
 
-/** `home` says where the data lives: `eventual`, `causal`, or a guarantee and a key, such as `strong/stock`. */
+/** `home` is where the data is stored: `eventual`, `causal`, or a guarantee and a key, such as `strong/stock`. */
 export type DescribedField = readonly [name: string, layout: Layout, home: string]
 
 /** The longest description that a peer may announce, in UTF-16 code units. */
 export const descriptionMax = 1024 * 1024
 
-/** Returns undefined for a text that is no description. */
+/** Returns undefined if the text is not a valid description. */
 export function parseDescription(text: string): Description | undefined {
   try {
     const { version, fields } = JSON.parse(text) as Description

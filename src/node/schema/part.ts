@@ -1,5 +1,5 @@
 /**
- * The part that tracks schema versions: it records the own one in the storage, and exchanges it with each peer.
+ * The part that tracks schema versions. It records this node's version in the storage, and exchanges it with each peer.
  *
  * It runs before all other parts, so a description precedes the data that it describes, on disk and on each connection.
  */
@@ -57,7 +57,6 @@ function storedText(bytes: Uint8Array | undefined): string | undefined {
   }
 }
 
-/** Makes the part. */
 export function schemaPart(
   description: Description,
   translator: () => Translator,
@@ -90,7 +89,7 @@ export function schemaPart(
     champGet(schema.peers, name)
 
   function announce(context: StepContext, to: string, { hidden, version }: PeerVersion): void {
-    // A follower's entries are whole, so they may touch fields that it can no longer read.
+    // A client's pending changes are sent whole, so they may touch fields that it can no longer read.
     const text =
       hidden.length === 0 || context.outbox.role === 'follower'
         ? own.text

@@ -1,6 +1,4 @@
-/**
- * What a node knows about the versions of its schema.
- */
+/** The schema versions of a node, its storage and its peers. */
 import type { Champ } from '../../core/collections/champ'
 import { champGet } from '../../core/collections/champ'
 import type { Schemas } from '../../types/contract'
@@ -28,7 +26,7 @@ export interface SchemaState {
   readonly stored: readonly string[]
   /** Reads what those versions wrote. */
   readonly ofDisk: Schemas
-  /** Reads what a peer sends that has announced nothing. */
+  /** Reads the data of peers that have announced no version. */
   readonly ofSilent: Schemas
   readonly peers: Champ<string, PeerVersion>
   /** Throws while its code is not loaded. */

@@ -50,7 +50,7 @@ function compare({ own, stored }: SchemaState, { hidden, version }: PeerVersion)
   return { order: theirs.version - ours.version || byStorage || byFields, conflicts: conflicts.map(([name]) => name) }
 }
 
-/** Each peer is compared once, however often others come and go. */
+/** Caches each peer's comparison while other peers connect and disconnect. */
 const comparisons = /* @__PURE__ */ memoByIdentity((_: PeerVersion): { made?: Comparison } => ({}))
 
 const peersOf = /* @__PURE__ */ memoByIdentity((schema: SchemaState) => {

@@ -12,8 +12,8 @@ export const quietMs = 1500
 /** It also acknowledges before so many messages have arrived, or their share of the window: the sender stops at 256. */
 const messagesMax = 192
 /**
- * A client that only receives waits this many times `ackMs`. Others may have a server of an earlier release, which
- * would resend.
+ * A client that only receives waits this many times `ackMs`. Other clients may have a server of an earlier release,
+ * which would resend.
  */
 export const plainClientFactor = 4
 
@@ -29,7 +29,8 @@ export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number):
   else if (patientBytes === undefined || peer.role !== 'server' || isMember(step))
     scheduleAckAt(step, peer, Math.min(peer.ackDueMs, nowMs + batchMs))
   else {
-    // A server needs no receipts of its clients, only their progress. The session staggers those of a thousand clients.
+    // A server needs only the progress of its clients. The random session id adds jitter, so they do not all answer at
+    // once.
     const share = 0.5 + (Math.floor(state.session / sessionUnit) % 1024) / 2048
     const usedMs = (ackMs * Math.max(1, (256 * patientBytes) / windowBytes)) / messagesMax
     const latestMs = Math.min(peer.ackLatestMs, nowMs + (ackMs * (1 + share)) / 2) - usedMs
@@ -41,7 +42,7 @@ export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number):
 /** Later messages may postpone the acknowledgement until `latestMs`. */
 export function scheduleAckAt(step: Step, peer: PeerDraft, dueMs: number, latestMs: number = dueMs): void {
   const { state } = step
-  // The timer moves with the only acknowledgement, which saves a step that would find nothing due.
+  // If only this acknowledgement is pending, postpone the timer too, so that it does not fire too early.
   if (dueMs > peer.ackDueMs && state.pendingAcks.length === 1) state.ackTimerMs = Number.POSITIVE_INFINITY
   peer.ackDueMs = dueMs
   peer.ackLatestMs = latestMs
@@ -63,7 +64,7 @@ export function sendDueAcks(step: Step): void {
   for (const name of state.pendingAcks) {
     const { ackDueMs, isLost, unanswered } = state.peers.get(name) ?? unknownPeer
     if (ackDueMs === Number.POSITIVE_INFINITY) continue
-    // What it sends when it is back is acknowledged again.
+    // The peer is unreachable. It resends after reconnecting, and is acknowledged then.
     if (isLost || unanswered > 2) cancelAck(editPeer(step, name))
     else if (ackDueMs <= step.nowMs) sendAck(step, editPeer(step, name))
     else {
@@ -80,14 +81,14 @@ function cancelAck(peer: PeerDraft): void {
   peer.ackDueMs = peer.ackLatestMs = Number.POSITIVE_INFINITY
 }
 
-/** Tells a peer how much of its outbox was joined, and what is saved here. */
+/** Reports how much of the peer's outbox is merged, and which changes are saved here. */
 export function sendAck(step: Step, peer: PeerDraft): void {
   const { session: by, saved, epoch } = step.state
   const { inbox, announcedSaved } = peer
   const session = inbox?.life ?? peer.out?.life
   cancelAck(peer)
   if (session === undefined) return
-  // Nothing is announced twice; the next hello has all of it, should that message be lost. Only members are counted.
+  // Send only new entries; if they are lost, the next handshake has them all. Receipts count only members.
   const news = announcedSaved !== saved && isMember(step) ? newerThan(saved, announcedSaved) : emptyReplicaMap<number>()
   peer.announcedSaved = saved
   send(step, peer.name, { kind: 'ack', session, by, upTo: inbox?.position ?? 0, saved: news, epoch })

@@ -16,7 +16,7 @@ export function announceSaved(step: Step): void {
   const { state, options } = step
   const { members, authors, authorsBefore, peers, saved } = state
   if (options.isReliable && !isMember(step)) return
-  // A server that is no member passes the reports on to its own clients, whoever made the changes.
+  // A server always stays in the list: even as a non-member, it forwards all reports to its own clients.
   state.authors = authors.filter(name => isServer(step, name))
   state.authorsBefore = isAllSaved(step) ? none : authors
   for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
@@ -40,9 +40,11 @@ function mayWait({ state }: Step, name: string): boolean {
 }
 
 /**
- * Adds the sender and the writers of some changes. A writer may have moved here from the server that forwards its
- * changes. Without changes, it adds the receiver of a handshake, which may have been the first to have what is not
- * saved here yet. No client was the first to have this node's own changes.
+ * Adds the sender and the writers of some changes to the peers that wait for a save. A writer counts because it may
+ * have reconnected here from the server that forwards its changes.
+ *
+ * Without `seen`, it adds the receiver of a handshake if that may be the source of unsaved changes. A client is never
+ * the source of this node's own changes.
  */
 export function addAuthors(step: Step, name: string, seen?: CausalContext): void {
   const { state } = step

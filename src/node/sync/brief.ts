@@ -22,13 +22,13 @@ export interface Brief {
   readonly bytes: Uint8Array
 }
 
-/** Some bits of the hash of a change, to tell it from another one with the same number. */
+/** Seven bits of a change's hash, to detect a different change with the same counter. */
 const checkOf = ({ hash }: Mark): number => hash & 0x7f
 
-/** The short form counts from the previous stamp, so it must not follow one on which replicas may disagree. */
+/** The encoding is relative to the previous timestamp, so that must not be one which a server may have corrected. */
 const mayBeReplaced = ({ stamp }: Mark): boolean => replacementStamp(stamp) === stamp
 
-/** The short form of a delta; undefined if it is not the next change of a writer. */
+/** Returns the compact encoding, or undefined if the delta is not a single change that follows an earlier one. */
 export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined {
   const next = nextChangeOf(type, delta)
   if (next === undefined || mayBeReplaced(next.before)) return undefined
@@ -41,8 +41,8 @@ export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined
 }
 
 /**
- * The delta that a short form stands for; of one that the replica has, what it has seen; undefined if the replica lacks
- * the change before.
+ * Decodes a compact change. Returns only its dots if the replica has it already, and undefined if the replica lacks the
+ * previous change.
  *
  * @throws DecodeError when it is malformed.
  */
@@ -57,7 +57,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
     const check = reader.uint()
     if (hasSeen(seen, writer, counter + 1)) {
       const upTo = counter + reader.uint()
-      // Changes are here as a whole or not at all.
+      // A replica never has only a part of a change.
       return hasSeen(seen, writer, upTo) ? { seen: { ids: [writer], values: [[counter + 1, upTo]] } } : undefined
     }
     const before = getOf(chains, writer)?.findLast(mark => mark.counter === counter)
@@ -81,7 +81,7 @@ export function withWritersHash<T extends AnyCrdt>(
   return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, delta.stamp, delta.state)
 }
 
-/** Where the state begins in the bytes of a brief change: behind four numbers, which are others each time. */
+/** Returns the offset of the state in a compact change. It follows four varints, which differ with every change. */
 export function stateStart(bytes: Uint8Array): number {
   let at = 0
   for (let numbers = 0; numbers < 4 && at < bytes.length; at++) if ((bytes[at] as number) < 0x80) numbers++

@@ -34,7 +34,7 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
     return state.peers.keys()
   const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
   const entries = isKept ? [...logItems(outbox.entries, shared.next - outboxFirst(outbox))] : []
-  // It is made for the first peer that is to get it: a client has nobody to forward to.
+  // Encode lazily, because a client has no peer to forward to.
   let load: Payload | undefined
   const isWhole = (): boolean => {
     load ??= payloadOf(step, shared.next, nobody)
@@ -68,7 +68,7 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   return others
 }
 
-/** A reader that has nothing. */
+/** A recipient that has no changes, so that none are omitted. */
 const nobody = { peer: '', life: 0, seen: emptyContext() }
 
 /** Returns true if the last message to a peer ended at the shared position. */
@@ -139,7 +139,7 @@ export function detach(step: Step, name: string, builder?: object): void {
   const { out } = editPeer(step, name, builder) as Receiver
   if (!out.isInStep) return
   const since = shared.flights.filter(({ upTo }) => upTo > Math.max(out.next, out.base))
-  // What is not known any more fills the window: nothing else is sent before it is acknowledged.
+  // A placeholder for the dropped broadcasts fills the window, so nothing else is sent until they are acknowledged.
   const unknown = { upTo: shared.first, bytes: step.options.windowBytes, seen: emptyContext(), after: emptyContext() }
   if (out.flights.length === 0) out.sinceMs = since[0]?.sentMs ?? out.sinceMs
   out.flights = [...out.flights, ...(lags(out, shared) ? [unknown] : []), ...since]
@@ -153,7 +153,7 @@ export function detach(step: Step, name: string, builder?: object): void {
 export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared: SharedStream): number | undefined {
   if (flights.length > 0) return sinceMs
   const from = Math.max(base, next)
-  // Most have acknowledged all but the last ones.
+  // Search from the end, because most peers have acknowledged all but the last few.
   let at = shared.flights.length
   while (at > 0 && (shared.flights[at - 1] as SharedFlight).upTo > from) at--
   const sentMs = shared.flights[at]?.sentMs
@@ -167,7 +167,7 @@ export function receiveSharedAck(step: Step, known: Peer, ack: MessageOf<'ack'>)
   const { upTo } = ack
   if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0) return false
   if (transfer !== undefined || snapshot?.last === name) return false
-  // What was sent to all was all there was. Older messages are not kept.
+  // Each broadcast covers all changes before it, so only the last acknowledged one matters. It may have been dropped.
   const flight = shared.flights.findLast(each => each.upTo <= upTo)
   if (flight === undefined || upTo > shared.next) return false
   const peer = activePeer(step, name, known) as Receiver

@@ -62,7 +62,7 @@ export function catchUp(step: Step, peer: Receiver): void {
   else if (transfer !== undefined) sendLacking(step, peer, 'found', diff(options.type, state.replica, transfer.theirs))
   else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
   else if (sendBegin(step, peer)) return
-  // Before the log is asked, which may have all of it in one piece.
+  // Check this before the delta log, which could return the whole large state as one delta.
   else if (hasLargeState(step) && hasNothing(step, peer)) startFragments(step, peer)
   else {
     const { kind, delta } = loggedChanges(options.type, state.replica, peer.seen)
@@ -88,8 +88,8 @@ function sendBegin(step: Step, peer: Receiver): boolean {
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 /**
- * Sends a delta in one message or in fragments. If it is large and no comparison has `found` it, one looks for a
- * smaller difference.
+ * Sends a delta in one message or in fragments. A large one first starts a range comparison to find a smaller
+ * difference, unless it is the result of one (`found`).
  */
 function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options

@@ -55,7 +55,7 @@ export function accepts(
   const rejection = rule?.(name, { before, after }, delta)
   if (rejection !== undefined) return rejected(rejection)
   const problem = fits?.(delta, { before, after }, elsewhere)
-  // Without a server it is not said who gives way: a small device must not make others give up what they hold.
+  // Between equal peers, disconnect instead: a small device must not make its peers discard their data.
   if (problem !== undefined) return role === undefined ? refused(problem) : rejected({ reason: problem, data: [] })
   if (now === undefined || role === 'server') return true
   const judging = { aheadMs: clockAheadMs, isClient: role === 'client', hasRule: rule !== undefined }
@@ -76,14 +76,14 @@ function barredIn(
 ): Barred | undefined {
   if (barred.length === 0) return undefined
   const seen = subtractContexts(after.seen, before.seen)
-  // Of what was made again nothing may come in, also where several changes were made again as one.
+  // An empty reason marks changes that were replayed. Any overlap counts, since several may have been replayed as one.
   return barred.find(
     ({ dots, peer, reason }) =>
       peer !== from && (reason === '' ? !contextsDisjoint(dots, seen) : contextLeq(dots, seen)),
   )
 }
 
-/** How many stamps one millisecond has, see `clocks/hlc.ts`. */
+/** Timestamps per millisecond, see `clocks/hlc.ts`. */
 const perMs = 1024
 const yearMs = 365 * 86_400_000
 
@@ -117,10 +117,10 @@ function isTooFarAhead<T extends AnyCrdt>(
   return isClient || countReplicas(before.seen) > 0 || stamp > stampMax - yearMs * perMs
 }
 
-/** The largest stamp in a state. The marks of its changes may say less, if somebody forged it. */
+/** Returns the largest timestamp in a state. A forged delta may declare a smaller one. */
 export const latestStampIn: (type: AnyCrdt, state: unknown) => number = /* @__PURE__ */ stampFinder()
 
-/** Has one writer for all states: to make one takes longer than to look through a small change. */
+/** Reuses one writer, because creating it takes longer than scanning a small change. */
 function stampFinder(): (type: AnyCrdt, state: unknown) => number {
   let latest = 0
   let writer: Writer | undefined

@@ -30,7 +30,7 @@ export interface Step {
   readonly extensions: SyncExtensions
   /** Undefined while the machine only receives. */
   readonly sending: SendingExtension | undefined
-  /** A message has facts that the handlers of its data need. */
+  /** A message event also has the context for decoding and checking its data. */
   readonly event: Moment &
     Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames'> & { readonly timer?: string }
   readonly nowMs: number
@@ -44,7 +44,7 @@ export interface PeerDraft extends Draft<Peer> {
   out: Draft<OutStream> | undefined
 }
 
-/** Such a peer after its handshake. */
+/** A changeable peer whose handshake has arrived. */
 export interface Receiver extends PeerDraft {
   out: Draft<OutStream>
 }

@@ -21,11 +21,12 @@ export const allExtensions: SyncExtensions = {
   isLoaded: () => true,
 }
 
-// Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), algorithm 2. We differ: positions hold
-// between one session of the sender and one of the receiver, so no counter must survive a crash. From Enes, Almeida,
-// Baquero & Leitao, "Efficient Synchronization of State-based CRDTs" (ICDE 2019): no echo, and only new changes are
-// forwarded. Nothing that was acknowledged within two sessions is resent. Kept deltas, bytes in flight, held bytes and
-// known non-members are bounded. A change costs O(1) while others are batched or in flight, and O(peers) otherwise. It
+// Based on Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), algorithm 2. Here, positions
+// belong to a pair of sessions, so no counter must survive a crash. As in Enes, Almeida, Baquero & Leitao, "Efficient
+// Synchronization of State-based CRDTs" (ICDE 2019), changes are not echoed, and only new ones are forwarded.
+//
+// Acknowledged data is not resent while both sessions last. Kept deltas, bytes in flight, held bytes and known
+// non-members are bounded. A change costs O(1) while earlier ones are batched or in flight, and O(peers) otherwise. It
 // is encoded once for all peers that lack the same changes. A message costs its decoding and `merge`.
 /**
  * Creates the anti-entropy state machine that syncs a replica with its peers. A store runs it for you.

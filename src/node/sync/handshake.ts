@@ -50,7 +50,7 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
   }
   // Earlier releases repeat their handshake, and forget a silent peer.
   const isRepeated = !isUnheard && !isNew
-  // What a member has saved since its own handshake could not be acknowledged to an unknown session.
+  // Saves since our own handshake were not reported yet, because the peer's session was unknown.
   const hasSavedMore = peer.announcedSaved !== state.saved && isMember(step)
   if (isUnheard && !isMeeting) sendHandshake(step, name)
   else if (options.isReliable && (isRepeated || hasSavedMore)) scheduleAck(step, peer)

@@ -1,41 +1,39 @@
 /**
- * Tracks what one session of a peer has sent: the position joined so far, and intervals that arrived early.
+ * The inbox tracks the data from one session of a peer: the position merged so far, and intervals that arrived early.
  *
  * Dropping an inbox is safe. A sender without an acknowledgement resends an interval that covers everything before it.
  */
 import type { SyncSession } from './sync-message'
 
-/** An interval that came before what precedes it. */
+/** An interval of the peer's outbox that arrived out of order. */
 interface Early {
   readonly from: number
   readonly upTo: number
-  /** To be joined when its turn comes; undefined when it is joined already. */
+  /** The delta to merge once the gap is filled. Undefined if it is merged already. */
   readonly bytes: Uint8Array | undefined
 }
 
 /** The stream from one session of a peer. */
 export interface Inbox {
   readonly life: SyncSession
-  /** All of its outbox before this is joined here. */
+  /** The peer's outbox is merged up to this position. */
   readonly position: number
   /** Ascending by `from`. */
   readonly early: readonly Early[]
 }
 
-/** How many early intervals are held. */
+/** The maximum number of early intervals. */
 const earlyMax = 256
 
-/** Returns the inbox of a new session. */
 export function emptyInbox(life: SyncSession): Inbox {
   return { life, position: 0, early: [] }
 }
 
-/** The bytes that wait. */
 export function heldBytes({ early }: Inbox): number {
   return early.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0)
 }
 
-/** The inbox with an early interval, if `bytesMax` allows; else as it was. */
+/** Adds an early interval. Returns the same inbox for a duplicate, or if a limit would be exceeded. */
 export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
   const others = inbox.early.filter(({ from, upTo }) => from !== interval.from || upTo > interval.upTo)
   const isHeld = others.some(({ from }) => from === interval.from)

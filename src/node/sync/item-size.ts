@@ -11,13 +11,13 @@ import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/co
 import type { AnyCrdt } from '../../types/contract'
 import { eachLeaf } from './leaf-fields'
 
-/** The largest message that stores of all releases take is 16 MiB; the rest is for what stands around the data. */
+/** All releases accept messages of 16 MiB. This leaves room for headers. */
 export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024
 
-/** A text or list is measured in parts of so many entries first. */
+/** The initial number of entries in each measured part of a text or list. */
 const entriesMax = 2500
 
-/** Why a change cannot be sent to others: the part of it that is too large. Undefined if there is none. O(change). */
+/** Returns an error message if a change has an item that is too large to send. O(change). */
 export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageBytesDefault): string | undefined {
   if (bytesOf(type, state) <= bytesMax) return undefined
   let problem: string | undefined
@@ -40,8 +40,8 @@ function leafProblem(type: AnyCrdt, state: unknown, name: string, bytesMax: numb
 }
 
 /**
- * The bytes of what travels in one piece: of a text or list the first part that is too large and cannot be smaller, if
- * any.
+ * Returns the size of an unsplittable state. For an oversized text or list, returns the size of its first oversized
+ * element, or 0.
  */
 function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
   const cutting = type.cutting
@@ -58,7 +58,7 @@ function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
   }
 }
 
-/** The message of an error: what is too large, and what to do. */
+/** Returns the error message for an oversized item. */
 export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDefault): string {
   return explained(
     'too-large',
@@ -66,17 +66,17 @@ export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDef
   )
 }
 
-/** The short state that was measured last: each change is measured twice. */
+/** Caches the last small state, because each change is measured twice. */
 const last: { state: unknown; type: AnyCrdt | undefined; bytes: number } = {
   state: undefined,
   type: undefined,
   bytes: 0,
 }
-/** What is longer does not stay in memory for it: it is remembered by identity. */
+/** Larger states are cached weakly, so that the cache does not keep them in memory. */
 const lastBytesMax = 1024
 const long = /* @__PURE__ */ new WeakMap<object, { readonly type: AnyCrdt; readonly bytes: number }>()
 
-/** The bytes of a part before anything is packed, about. */
+/** Returns the approximate encoded size of a state, before compression. */
 export function bytesOf(type: AnyCrdt, state: unknown): number {
   if (last.state === state && last.type === type) return last.bytes
   const known = long.get(state as object)

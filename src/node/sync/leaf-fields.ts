@@ -1,5 +1,7 @@
 /**
  * Lists the leaf fields of a type: the fields of nested structs that are not structs themselves.
+ *
+ * Besides its declared fields, a state may *carry* fields that only another version of the schema declares.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
@@ -11,19 +13,19 @@ import { outlineOf } from '../../types/layout'
 import type { ProductState } from '../../types/product'
 import { isStruct } from '../../types/shape'
 
-/** One field of a datum, or the datum itself if it is no record. */
+/** A leaf field of a struct, or the whole state of any other type. */
 export interface Place {
-  /** The fields that lead to it. */
+  /** Its path. */
   readonly names: readonly string[]
   readonly type: AnyCrdt
   get(whole: unknown): unknown
-  /** Its first step, unless it is the whole. */
+  /** The first step of its path. Absent for the whole state. */
   readonly within?: { readonly record: AnyCrdt; readonly key: FieldKey; readonly at: number; readonly inner: Place }
 }
 
 /**
- * Returns the declared places of a type in the order in which it writes them, and then those that any of `states`
- * carries. Only declared places are the same objects each time; compare others by {@link placeId}.
+ * Returns the declared leaves in encoding order, and then those that any of `states` carries. Only declared leaves keep
+ * their identity between calls, so compare carried ones with `leafId`.
  */
 export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly Place[] {
   const declared = declaredPlaces(type)
@@ -72,7 +74,7 @@ export function eachLeaf(
   for (const field of carriedIn(type, parts)) eachLeaf(field.type, field.state, visit, prefix + field.name)
 }
 
-/** Searches by halving: a peer decides how many fields there are. */
+/** Uses binary search, because a peer controls the number of fields. */
 function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
   for (let low = 0, high = fields.length; low < high; ) {
     const middle = (low + high) >> 1
@@ -84,7 +86,7 @@ function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
   return key.type.bottom
 }
 
-/** Identifies a place in all versions of a schema. */
+/** Identifies a leaf across all versions of a schema. */
 export function placeId({ names, type }: Place): string {
   return JSON.stringify([...names, outlineOf(type)])
 }
@@ -93,7 +95,7 @@ const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly 
   pathsIn(type, type.bottom, true).map(path => placeAlong(type, path)),
 )
 
-/** Returns true if a state has places that its type does not declare. */
+/** Returns true if a state has fields that its type does not declare, at any depth of structs. */
 export function carries(type: AnyCrdt, state: unknown): boolean {
   if (state === type.bottom || !isStruct(type)) return false
   const parts = state as ProductState
@@ -113,7 +115,7 @@ function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (reado
   ]
 }
 
-/** Returns the place at the end of a path. A step that the type does not declare is a carried field. */
+/** Returns the leaf at the end of a path. A step that the type does not declare is a carried field. */
 export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): Place {
   if (key === undefined) return { names: [], type: record, get: whole => whole }
   const at = record.children.findIndex(([name, type]) => compareFields({ name, type }, key) === 0)
@@ -126,7 +128,7 @@ export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[])
   }
 }
 
-/** Returns a state with another part in one of its places. */
+/** Returns a state with one leaf replaced. */
 export function withPlace(state: unknown, { within }: Place, part: unknown): unknown {
   if (within === undefined) return part
   const { record, key, at, inner } = within

@@ -20,47 +20,46 @@ import type { SyncSession } from './sync-message'
 /** One delta, and where it came from. */
 export interface OutboxEntry<T extends AnyCrdt> {
   readonly delta: Delta<T>
-  /** Its encoding where it is at hand. */
+  /** Its encoding, if available. */
   readonly bytes: Uint8Array | undefined
-  /** The peer, and the session of it, from which it came; undefined for what was made here. */
+  /** The peer that sent it, and that peer's session. Undefined for a local change. */
   readonly from: string | undefined
   readonly life: SyncSession
 }
 
-/** Several deltas as one. */
+/** Consecutive deltas, merged into one. */
 export interface Interval<T extends AnyCrdt> {
   readonly first: number
   readonly upTo: number
   readonly delta: Delta<T>
   /** Undefined if it is too large to be encoded as one. */
   readonly bytes: Uint8Array | undefined
-  /** Whether nothing between its positions was left out for a reader that has it. */
+  /** True if no delta was omitted because the recipient has it. */
   readonly isWhole: boolean
 }
 
-/** What had been seen before a delta. */
+/** A position at which the outbox can be truncated, with the causal context before it. */
 interface Milestone {
   readonly number: number
   readonly before: CausalContext
-  /** What all deltas before it took in memory. */
+  /** The total memory of all earlier deltas. */
   readonly bytes: number
 }
 
-/** The newest deltas. */
 export interface Outbox<T extends AnyCrdt> {
   readonly entries: Log<OutboxEntry<T>>
-  /** Of the first delta, and of every one after an eighth of `max` more. */
+  /** One at the first delta, and one after each eighth of the capacity. */
   readonly milestones: readonly Milestone[]
-  /** What all deltas of this session took in memory, also those that are gone. */
+  /** The total memory of this session's deltas, including dropped ones. */
   readonly bytes: number
-  /** How often deltas were let go since they took too much memory. */
+  /** Counts the truncations that the memory limit caused. */
   readonly releases: number
   readonly max: number
-  /** Whole intervals that were asked for lately. */
+  /** A cache of recently encoded intervals. */
   readonly known: readonly Interval<T>[]
 }
 
-/** A peer as far as it matters to what it is sent. */
+/** The recipient of an interval, with the changes that it has. */
 export interface Reader {
   readonly peer: string
   readonly life: SyncSession
@@ -68,20 +67,20 @@ export interface Reader {
 }
 
 /**
- * How much memory the deltas take at most, but for the newest: a value that is replaced often would be there a thousand
- * times.
+ * The memory limit, which only the newest deltas may exceed. Without it, a large value that is replaced often would be
+ * kept a thousand times.
  */
 export const heldBytesMax = 32 * 1024 * 1024
-/** What a delta takes in memory that has fewer bytes, about. */
+/** A delta with a smaller encoding is assumed to take this much memory. */
 const smallBytes = 1024
-/** What more writers made is not small. */
+/** A delta with this many writers never counts as small. */
 const fewWriters = 64
-/** How many intervals are remembered. */
+/** The number of cached intervals. */
 const knownMax = 4
-/** The bytes of a longer delta are not kept beside it, but for the latest that were asked for. */
+/** A longer encoding is kept only in the cache of intervals, and not with its entry. */
 const longBytes = 16_384
 
-/** The outbox of a session that begins with what has been seen `before`. */
+/** `before` is the causal context at the start of the session. */
 export function emptyOutbox<T extends AnyCrdt>(before: CausalContext, max: number): Outbox<T> {
   const milestones = [{ number: 1, before, bytes: 0 }]
   return { entries: noEntries, milestones, bytes: 0, releases: 0, max, known: noneKnown }
@@ -101,8 +100,8 @@ export function outboxEnd({ entries }: Outbox<AnyCrdt>): number {
 }
 
 /**
- * The outbox with one delta more, made or joined by who had seen `before`. When it is full, an eighth of it goes.
- * O(delta) amortized.
+ * Appends a delta to a replica's outbox. `before` is the causal context without it. A full outbox drops its oldest
+ * eighth. O(delta) amortized.
  */
 export function outboxPush<T extends AnyCrdt>(
   type: T,
@@ -136,25 +135,22 @@ export function outboxPush<T extends AnyCrdt>(
     bytes: total,
     releases,
     max,
-    // It goes on to others soon.
+    // Cache a long encoding, since it is about to be forwarded.
     known: isShort
       ? known
       : [{ first: number, upTo: number + 1, delta, bytes, isWhole: true }, ...known].slice(0, knownMax),
   }
 }
 
-/**
- * The memory that a delta takes, about. Small ones count alike: to look through their objects takes as long as to
- * encode them.
- */
+/** Estimates the memory of a delta. Small ones get a fixed size, because measuring takes as long as encoding. */
 export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
-  // What came in many bytes, or from many writers, need not be measured, which would go through each letter of a text.
+  // Skip `bytesOf` for a delta that is clearly large. It would visit every character of a text.
   const mayBeSmall = bytes === undefined ? countReplicas(seen) < fewWriters : bytes.length < smallBytes
   const isSmall = mayBeSmall && bytesOf(type, state) < smallBytes
   return isSmall ? smallBytes : heapSize(state)
 }
 
-/** The position up to which a peer has everything that has seen `seen`, and has everything before `from`. */
+/** Advances a peer's position `from` past all consecutive deltas that it has `seen`. */
 export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: CausalContext): number {
   const { entries, milestones } = outbox
   const first = outboxFirst(outbox)
@@ -165,11 +161,10 @@ export function outboxPosition(outbox: Outbox<AnyCrdt>, from: number, seen: Caus
 }
 
 /**
- * The deltas from `first` on as one, less those that the reader has; undefined when it has them all. Of deltas that
- * would have more than `bytesMax` together the first, so that no message is larger than others take.
+ * Merges the deltas from `first` on that the recipient lacks, or returns undefined if it has them all. Stops before
+ * `bytesMax` is exceeded, but includes at least one delta. With `isOfOne`, also stops where the writers change.
  *
- * It has what came from it in this session, and of what others wrote what it said that it had seen. `isOfOne`: only
- * what the same writers made.
+ * The recipient has the deltas that it sent in this session, and the forwarded ones that it has reported as seen.
  */
 export function outboxInterval<T extends AnyCrdt>(
   type: T,
@@ -208,7 +203,7 @@ export function outboxInterval<T extends AnyCrdt>(
     count = Math.max(1, Math.min(count - 1, fitting))
     interval = ofFirst()
   }
-  // A long delta is slow to encode, and others ask for it, too.
+  // A long delta is slow to encode, and other peers will need it too.
   const isKept = (isWhole && interval.upTo === upTo) || (count === 1 && sizeOf(interval) > longBytes)
   return [interval, isKept ? { ...outbox, known: [interval, ...known].slice(0, knownMax) } : outbox]
 }
@@ -225,14 +220,14 @@ interface Part<T extends AnyCrdt> {
   readonly after: number
 }
 
-/** About how long a delta is: to measure costs a fraction of encoding, and each peer asks. */
+/** Estimates the encoded size of a delta. That is much cheaper than encoding, and cached because each peer needs it. */
 const sizeIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity((delta: Delta<AnyCrdt>) => bytesOf(type, delta.state)),
 )
 
 /**
- * How many of the first parts fit, at least one: long texts and values are slow to encode, so no more of them are than
- * are sent. Short parts do not count: many may become shorter by their join.
+ * Returns how many leading deltas fit, at least one. This avoids encoding long values that cannot be sent yet. Short
+ * deltas do not count, because merging may shrink them.
  */
 function countWithin(type: AnyCrdt, parts: readonly Part<AnyCrdt>[], bytesMax: number): number {
   if (parts.length === 1) return 1
@@ -265,7 +260,7 @@ function has({ peer, life, seen }: Reader, entry: OutboxEntry<AnyCrdt>): boolean
   return (entry.from === peer && entry.life === life) || contextLeq(entry.delta.seen, seen)
 }
 
-/** Pairwise, since the join of two large deltas may cost what both hold. */
+/** Merges as a balanced tree, because each merge may cost the size of both inputs. */
 function joinAll<T extends AnyCrdt>(type: T, parts: readonly Part<T>[], from: number, to: number): Delta<T> {
   if (to - from === 1) return (parts[from] as Part<T>).entry.delta
   const middle = (from + to) >> 1

@@ -13,11 +13,11 @@ import type { Lacking } from './transfer'
 /** The content of a `changes` message. */
 export interface Payload {
   readonly flight: Flight
-  /** Undefined for what goes in fragments. */
+  /** Undefined if the delta must be sent in fragments. */
   readonly bytes: Uint8Array | undefined
   readonly brief: Brief | undefined
   readonly delta: Lacking['delta']
-  /** Whether nothing was left out that the reader has. */
+  /** True if no delta was omitted because the recipient has it. */
   readonly isWhole: boolean
 }
 
@@ -29,12 +29,12 @@ export function isByWriter({ options }: Step, { role }: Peer): boolean {
   return role === 'server' || (role === undefined && options.judge === undefined)
 }
 
-/** Peers that get the same interval share its short form. */
+/** Peers that get the same interval share its compact encoding. */
 const briefIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity(({ delta }: Interval<AnyCrdt>) => briefOf(type, delta)),
 )
 
-/** Encodes what a reader lacks from a position on. */
+/** Encodes the changes that a recipient lacks, from an outbox position on. */
 export function payloadOf(
   { options, state }: Step,
   first: number,

@@ -26,7 +26,7 @@ export function isReachable(view: SyncView<AnyCrdt>, name: string): boolean {
 }
 
 /**
- * The changes of this session from a number on, and the number that comes next. `isWhole`: none of them was dropped.
+ * Returns the outbox entries from position `first` on, and the next position. `isWhole` is true if none was dropped.
  */
 export function changesFrom(
   view: SyncView<AnyCrdt>,

@@ -1,7 +1,4 @@
-/**
- * Receives intervals of a peer's outbox. The next one in order is joined here, and `receive-early.ts` handles the
- * others.
- */
+/** Receives the intervals of a peer's outbox that arrive in order. */
 import type { AnyCrdt } from '../../types/contract'
 import { scheduleAck } from './acks'
 import { applyBytes } from './apply-delta'
@@ -21,10 +18,10 @@ export function receiveChanges(step: Step, name: string, message: MessageOf<'cha
   else {
     if (applyBytes(step, peer, session, message.bytes, message.brief)) peer.inbox = advanced(peer.inbox, message.upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
-    // The dots of single rows come as an empty interval, for which no sender waits.
+    // Row-by-row sync delivers its dots as an empty interval, which needs no acknowledgement.
     if (message.upTo > 0) scheduleAck(step, peer, message.isPatient ? message.bytes.length : undefined)
   }
-  // A session that has not said hello is asked to.
+  // Our handshake makes an unknown session send its own.
   if (peer.out?.life !== session) sendHandshake(step, name)
 }
 

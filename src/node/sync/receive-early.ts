@@ -32,7 +32,7 @@ export function receiveEarly(step: Step, peer: Sender, { from, upTo, bytes, sess
   const { options, state } = step
   const { inbox } = peer
   note(step, 'gap in delta interval')
-  // The short form of a change cannot be read without the changes before it.
+  // A compact change cannot be decoded without the changes before it.
   if (bytes.length === 0) return
   const isHeld = options.delivery === 'causal' || options.judge !== undefined || state.barred.length > 0
   if (!isHeld && !applyBytes(step, peer, session, bytes)) return

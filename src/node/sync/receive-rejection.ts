@@ -27,11 +27,11 @@ export function receiveRejection(step: Step, name: string, message: MessageOf<'r
   const out = streamOf(step, name, message)
   const seen = authoredDots(message.seen)
   if (out === undefined) note(step, 'old session dropped')
-  // The peer repeats its rejection each time that it is sent the same.
+  // Ignore duplicates: the peer repeats its rejection for each retry.
   if (out === undefined || out.isStopped || contextLeq(seen, (state.peers.get(name) as Peer).seen)) return
   const [flight] = out.flights
   const isSingle = out.base < out.singlyUpTo
-  // It may be about what was sent before: then what is in flight is answered as well.
+  // Ignore a rejection of an earlier message. The one in flight gets its own answer.
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
   const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(
     step.options.type,
@@ -46,10 +46,10 @@ export function receiveRejection(step: Step, name: string, message: MessageOf<'r
   rewind(peer.out)
   Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
   if (isSplit) step.sending?.sendTo(step, name)
-  // That server tells this one itself. To give way would only bring the change back from there.
+  // The two servers settle this directly. If this node discarded the change, its source would send it again.
   else if (isServed) note(step, 'change of another server rejected')
   else {
-    // Several that were sent as one all the same, with what the peer lacked from before.
+    // `mixed`: the changes could not be sent separately from older data that the peer lacked.
     const origin = isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
     step.effects.push({
       kind: 'rejected',
@@ -76,7 +76,7 @@ function findRejected(
   base: number,
   seen: CausalContext,
 ) {
-  // A server that rejects what came from itself has lost it in a crash, or given it up.
+  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
   const isServer = (from: string | undefined): boolean => {
     const source = from === undefined || from === name ? undefined : peers.get(from)
     return source?.role === 'server' && !source.isLost
@@ -98,7 +98,7 @@ function findRejected(
       if (get(delta.state) !== of.bottom) fields.add(names[0] ?? '')
   }
   const isMixed = !contextLeq(seen, known)
-  // The copy of another server cannot be sent apart from what was made on top of it. To take one after the other would
+  // Another server's snapshot cannot be sent separately from later changes. Resetting to each server in turn would
   // never end.
   const isCopied = copied !== undefined && isServer(copied.from) && !contextsDisjoint(copied.seen, seen)
   return {
@@ -107,7 +107,7 @@ function findRejected(
     isMade,
     isMixed,
     isServed: isMixed ? isCopied : isServed && count > 0,
-    // Where changes cannot be told apart, none of their fields is named for all.
+    // If the changes cannot be separated, the fields at fault are unknown.
     fields: isMixed ? [] : [...fields],
   }
 }

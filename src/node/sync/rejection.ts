@@ -1,7 +1,5 @@
 /**
- * Types that describe rejected changes.
- *
- * A rejected change is never joined, so each replica's state remains a function of the changes it has seen.
+ * A rejected change is never merged, so each replica's state remains a function of the changes it has seen.
  * `change-filter.ts` rejects changes, and the node decides which replica discards them.
  */
 import type { CausalContext } from '../../clocks/causal-context'

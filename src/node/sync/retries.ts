@@ -10,7 +10,7 @@ import { editPeer, isMember, note, setTimer } from './step'
 import { rewind } from './stream'
 import type { Peer } from './sync-state'
 
-/** How often a waiting time doubles at most. */
+/** The limit of the exponential backoff. */
 const doublingsMax = 5
 
 /** A peer that is not a member is forgotten after this many unanswered handshakes. */
@@ -72,7 +72,7 @@ function firstDue(step: Step): number {
 
 function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
   const { isReliable, heartbeatMs, retryMs } = options
-  // Where none is lost, a hello needs no answer.
+  // A reliable connection loses no handshake, so it needs no retry.
   const waitMs =
     unanswered === 0 || isReliable
       ? heartbeatMs
@@ -87,7 +87,7 @@ function retryDue({ options: { retryMs, ackMs, isReliable }, state: { shared } }
     const sinceMs = waitingSince(out, shared) ?? Number.POSITIVE_INFINITY
     return Math.max(sinceMs, Math.min(sinceMs + lateMs, shared.sentMs)) + retryMs
   }
-  // What a slow connection holds is not sent again.
+  // Under backpressure, the messages are still queued and not lost.
   if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
   const { sinceMs, sentMs, retries } = out
   return Math.max(sinceMs, Math.min(sinceMs + lateMs, sentMs)) + retryMs * doubled(retries)

@@ -87,7 +87,7 @@ function sendNext(step: Step, peer: Receiver): void {
   if (load === undefined) out.next = outboxEnd(state.outbox)
   else if (load.bytes !== undefined) {
     const { flight, bytes } = load
-    // When nothing is in flight, the peer has said that it has all before.
+    // With nothing in flight, the peer has acknowledged all earlier changes, so the interval starts at 0.
     const message = {
       kind: 'changes',
       session: state.session,
@@ -96,7 +96,7 @@ function sendNext(step: Step, peer: Receiver): void {
       upTo: flight.upTo,
       bytes,
     } as const
-    // What is resent, or sent beside a long change, is sent whole: perhaps the peer could not read the short form.
+    // Use the full encoding for retries and during a transfer, when the peer may lack the previous change.
     const brief = out.retries === 0 && peer.transfer === undefined ? load.brief : undefined
     send(step, name, options.isReliable ? { ...message, isPatient: true, brief } : message)
     addFlight(out, flight, step.nowMs)

@@ -1,7 +1,9 @@
 /**
- * The code that sends data: it keeps the outbox and the streams, and adds to each step what a sender does.
+ * The lazily loaded code that sends data. It keeps the outbox and the streams, resends unacknowledged messages, and
+ * reports saves.
  *
- * A follower needs it only for its neighbors, because its server gets entries instead.
+ * A client needs it only for other clients, because it sends to its server through the outbox protocol
+ * (`node/outbox/`).
  */
 
 import { emptyContext } from '../../clocks/causal-context'
@@ -47,7 +49,7 @@ export const sending: SendingExtension = {
   record({ options, state }, replica, entry, sender) {
     const { outbox: before } = state
     const outbox = outboxPush(options.type, before, entry, state.replica.seen)
-    // Long bytes are kept for other peers: a client of one server has none.
+    // A long encoding is cached only if there is another peer to forward it to.
     state.outbox = sender === undefined || state.peers.size > 1 ? outbox : { ...outbox, known: before.known }
     // When the outbox frees memory, the replica's log is dropped too.
     state.replica = outbox.releases === before.releases ? replica : withoutLog(replica)
@@ -112,7 +114,7 @@ function releaseSnapshot({ state }: Step, name: string): void {
   if (state.snapshot?.last === name) state.snapshot = undefined
 }
 
-/** Resends what peers have rejected, after the loss of a server that would have told them itself. */
+/** Resumes the streams stopped by a rejection, after losing a server that would have delivered those changes itself. */
 function resumeStreams(step: Step): void {
   for (const [name, { out }] of step.state.peers)
     if (out?.isStopped) (editPeer(step, name) as Receiver).out.isStopped = false

@@ -14,7 +14,7 @@ import type { Draft, OutStream } from './stream'
 import type { SyncMessage, SyncSession } from './sync-message'
 import { type Peer, type SyncState, unknownPeer } from './sync-state'
 
-// The copies are written out, since a spread takes ten times as long and has a hidden class of its own.
+// The copy functions list every property, because a spread takes ten times as long and has a different hidden class.
 
 export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
   const {
@@ -145,7 +145,7 @@ export function editPeer(step: Step, name: string, builder?: object, known = ste
   return peer
 }
 
-/** The same for a peer whose message has just arrived. */
+/** Like `editPeer`, and records that a message from the peer has just arrived. */
 export function activePeer(step: Step, name: string, known?: Peer): PeerDraft {
   const peer = editPeer(step, name, undefined, known)
   peer.heardMs = step.nowMs

@@ -1,5 +1,6 @@
 /**
- * Tracks what was sent to one session of a peer: the acknowledged position in the outbox, and the messages in flight.
+ * The streams to and from one session of a peer. The outgoing one tracks the acknowledged position in the outbox, and
+ * the messages in flight.
  *
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on
  * disk.
@@ -14,22 +15,22 @@ export type Draft<Value> = { -readonly [Name in keyof Value]: Value[Name] }
 export interface Flight {
   readonly upTo: number
   readonly bytes: number
-  /** What its deltas have seen. */
+  /** The changes in the message. */
   readonly seen: CausalContext
-  /** What the peer has when it acknowledges: all that was here, if that is what was sent. */
+  /** The changes that its acknowledgement confirms: the whole replica, if the message reached the end of the outbox. */
   readonly after: CausalContext
 }
 
-/** A message to all peers in step, and when it was sent. */
+/** A broadcast, and when it was sent. */
 export interface SharedFlight extends Flight {
   readonly sentMs: number
 }
 
-/** The stream that all peers in step share. */
+/** The stream that all receivers of broadcasts share. */
 export interface SharedStream {
-  /** All of them were sent everything before this. */
+  /** The position after the last broadcast. */
   readonly next: number
-  /** The latest messages; all that were sent before `first` is not kept. */
+  /** The latest broadcasts. Those before the position `first` were dropped. */
   readonly flights: readonly SharedFlight[]
   readonly first: number
   readonly sentMs: number
@@ -38,22 +39,22 @@ export interface SharedStream {
 /** The stream to one session of a peer. */
 export interface OutStream {
   readonly life: SyncSession
-  /** It has all before this. */
+  /** The acknowledged position. */
   readonly base: number
-  /** All before this was sent, or is known to it. */
+  /** The position up to which the peer was sent everything that it lacks. */
   readonly next: number
-  /** Where the last message to it ended; 0 before the first. */
+  /** The end position of the last message, or 0 before the first. */
   readonly at: number
   /**
    * True while the peer gets broadcasts. Then `next`, `at` and `flights` keep the values that they had when it joined.
    */
   readonly isInStep: boolean
   readonly flights: readonly Flight[]
-  /** How often what is in flight was sent again without an acknowledgement of anything. */
+  /** The number of retries since the last progress. */
   readonly retries: number
-  /** When something was sent last, or acknowledged with more still in flight. */
+  /** The start of the current wait for an acknowledgement. */
   readonly sinceMs: number
-  /** When something was sent last. */
+  /** The time of the last message. */
   readonly sentMs: number
   /** Before this position deltas are sent one at a time, to find out which of them is rejected. */
   readonly singlyUpTo: number
@@ -78,7 +79,7 @@ export function addFlight(out: Draft<OutStream>, flight: Flight, nowMs: number):
   out.isStopped = false
 }
 
-/** Records that the peer has everything before `upTo`. Returns false if that is no news. */
+/** Records that the peer has everything before `upTo`. Returns false if that was known. */
 export function acknowledge(out: Draft<OutStream>, upTo: number, nowMs: number): boolean {
   if (upTo <= out.base) return false
   out.base = upTo
@@ -103,6 +104,6 @@ export function rewind(out: Draft<OutStream>): void {
 
 /** Returns what a peer has seen once it has joined all messages before `upTo`. */
 export function seenWith(seen: CausalContext, { flights }: OutStream, upTo: number): CausalContext {
-  // The last of them mostly holds the others.
+  // Start with the last message, which usually covers the earlier ones.
   return flights.reduceRight((all, flight) => (flight.upTo <= upTo ? joinContexts(all, flight.after) : all), seen)
 }

@@ -71,12 +71,12 @@ export function syncMachine<T extends AnyCrdt>(
         for (const [name, { out }] of state.peers) if (out === undefined) sendHandshake(step, name)
       const isAck = event.kind === 'timer' && event.timer === 'saved'
       if (sending === undefined && !isAck && needsSending(options, state)) scheduleBatch(step)
-      // A message that counts is recorded with its sender.
+      // Every accepted message updates its sender's record, so unchanged peers mean that it was dropped.
       const isDropped = event.kind === 'message' && state.peers === last.peers && state.isSending === last.isSending
       return { state: isDropped && step.effects.length === 0 ? last : state, effects: step.effects }
     },
   }
-  // Others see only the view of its state.
+  // Callers see only the public part of the state.
   return machine as unknown as SyncMachine<T, SyncView<T>>
 }
 
@@ -175,7 +175,7 @@ function onStart(step: Step, event: EventOf<'start'>): void {
   const { state } = step
   const { replica: held, random, wallMs } = event
   state.self = replicaIdParts(held.id).name
-  // 53 bits, and never 0: the random number, and the wall clock for sessions that draw the same.
+  // 53 bits, and never 0. The wall clock separates sessions with the same random number.
   state.session = random * sessionUnit + (Math.abs(wallMs) % (sessionUnit - 1)) + 1
   state.replica = held
   state.saved = versionOf(event.saved ?? held.seen)

@@ -27,14 +27,14 @@ export interface Peer extends PeerKnowledge {
   readonly unanswered: number
   /** The saved version that it was last sent. */
   readonly announcedSaved: VersionVector | undefined
-  /** See `transfer.ts` for these four. */
+  /** The transfers and comparisons in both directions. */
   readonly transfer: Transfer | undefined
   readonly lastTransfer: LastTransfer | undefined
   readonly incoming: IncomingTransfer | undefined
   readonly query: Query | undefined
-  /** Whether the network said that it cannot be reached. */
+  /** True after a disconnect, until its next message or connection. */
   readonly isLost: boolean
-  /** True if it reads the named form of records. */
+  /** True if it can read struct fields by name, whatever its schema version. */
   readonly readsNames: boolean
   /** True if this machine only receives from it. */
   readonly isOnlySource: boolean
@@ -56,7 +56,7 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
    * False until the code that sends is loaded. Until then the outbox stays empty, and streams hold only their session.
    */
   readonly isSending: boolean
-  /** Until then: the memory of the deltas since the replica's log was last dropped. */
+  /** Without an outbox: the memory of the deltas since the replica's log was last dropped. */
   readonly loggedBytes: number
   readonly outbox: Outbox<T>
   readonly shared: SharedStream
@@ -64,8 +64,8 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   readonly barred: readonly Barred[]
   readonly copied: Copied | undefined
   /**
-   * The state before the outbox, while the outbox has every later change. A node with a change filter keeps it only for
-   * a copy.
+   * The state before the outbox, while the outbox has every later change. A node with a change filter keeps it only if
+   * it started from a peer's snapshot.
    */
   readonly begin: Delta<T> | undefined
   /** True while the `batch` timer runs. */
@@ -79,9 +79,9 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
    */
   readonly authors: readonly string[]
   readonly authorsBefore: readonly string[]
-  /** Whether the timer for computing fingerprints runs. */
+  /** True while the timer for computing fingerprints runs. */
   readonly isWarming: boolean
-  /** When the timer for heartbeats and retries runs out, at the latest when the first of them is due. */
+  /** The time at which the `tick` timer fires, no later than the next heartbeat or retry. */
   readonly tickMs: number
   /** The snapshot for empty clients, while one of them needs it. */
   readonly snapshot: Snapshot<T> | undefined
@@ -93,7 +93,7 @@ export const sessionUnit = 2_097_152
 /** One empty list for all states. */
 export const none: readonly never[] = []
 
-/** A peer of which nothing is known. */
+/** The initial record of a peer. */
 export const unknownPeer: Peer = {
   name: '',
   seen: emptyContext(),

@@ -1,7 +1,6 @@
 /**
- * The state of transfers to and from a peer that the outbox cannot bring up to date.
- *
- * Each transfer belongs to one session of the peer. It may be dropped at any time, and then restarts.
+ * A transfer serves a peer that the outbox cannot bring up to date.
+ * Each belongs to one session of the peer. It may be dropped at any time, and then restarts.
  */
 
 import type { Delta } from '../../replica/replica'
@@ -13,28 +12,28 @@ import type { MessageOf, SyncSession } from './sync-message'
 
 /** A running transfer to a peer. */
 export type Transfer =
-  /** All there was, in fragments. */
+  /** A version is being sent in fragments. */
   | {
       readonly kind: 'fragments'
       readonly life: SyncSession
       readonly upTo: number
       readonly version: Delta<AnyCrdt>
-      /** Where each fragment begins that was made so far, and the next. */
+      /** The cursor before each fragment made so far, and before the next one. */
       readonly starts: readonly Fragments<AnyCrdt>[]
-      /** How many there are, once the last was made. */
+      /** The total number of fragments, known once the last one was made. */
       readonly count: number | undefined
       readonly had: number
       readonly sent: number
-      /** The one that was sent again last. */
+      /** The number of the last resent fragment. */
       readonly again: number
-      /** Whether it is one long change, beside which newer ones are sent. */
+      /** True for a single large change, which newer changes may overtake. */
       readonly isChange: boolean
       /** The fragment that is sent in parts; no other follows before the peer has it. */
       readonly sending: Sending | undefined
     }
-  /** First it is asked where it differs. */
+  /** A range comparison is looking for the difference. */
   | { readonly kind: 'ranges'; readonly life: SyncSession; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
-  /** It is known what it had, and given what it lacks. */
+  /** The comparison has found the peer's version, and the difference is being sent. */
   | { readonly kind: 'found'; readonly life: SyncSession; readonly theirs: Delta<AnyCrdt> }
 
 /**
@@ -53,7 +52,7 @@ export interface Snapshot<T extends AnyCrdt> {
   readonly delta: Delta<T>
   /** Undefined if it goes in fragments. */
   readonly bytes: Uint8Array | undefined
-  /** The peer that it was given to last. */
+  /** Its latest recipient. */
   readonly last: string
 }
 
@@ -73,7 +72,7 @@ export interface Query {
   readonly version: Delta<AnyCrdt>
   /** Further queries are expected until this time, so we start no comparison ourselves. */
   readonly untilMs: number
-  /** The question that waits for the fingerprints. */
+  /** The query that waits until the fingerprints are computed. */
   readonly ask: MessageOf<'ask'> | undefined
 }
 
@@ -81,7 +80,7 @@ export interface Query {
 export interface Lacking {
   readonly upTo: number
   readonly delta: Delta<AnyCrdt>
-  /** Whether it is one long change, and the peer has all before. */
+  /** True for a single large change, if the peer has all earlier ones. */
   readonly isChange?: boolean
 }
 

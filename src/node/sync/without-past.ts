@@ -1,6 +1,4 @@
-/**
- * Makes a sync machine forget its past, so that a new peer receives no deleted text and no earlier version.
- */
+/** Drops a sync machine's past, so that a new peer receives no deleted text and no earlier version. */
 
 import { logDropFirst, logRelease } from '../../core/collections/log'
 import { emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
@@ -38,7 +36,7 @@ export function withoutOutbox(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   return next
 }
 
-/** Returns the state without a snapshot that changes have followed, so that a new peer gets them in one message. */
+/** Drops an outdated snapshot, so that a new peer gets the current state in one message. */
 export function withoutOldSnapshot(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   const { snapshot, outbox } = view as SyncState<AnyCrdt>
   const next = { ...view, snapshot: undefined }

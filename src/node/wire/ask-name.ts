@@ -1,12 +1,9 @@
-/**
- * The name of an ask as bytes: the same for strong and for quorum data.
- */
+/** Encodes the id of a request to a member, for both strong and quorum data. */
 import { parseOperationId } from '../../core/base/operation-id'
 import type { AskName } from '../node-message'
 import type { BlobReader, BlobWriter } from './blobs'
 import { readText, writeText } from './blobs'
 
-/** Whether two asks are one, which came twice. */
 export function isSameAsk(a: AskName, b: AskName): boolean {
   return a.operation === b.operation && a.attempt === b.attempt && a.call === b.call
 }

@@ -1,7 +1,7 @@
 /**
- * Bytes that carry other bytes: a head of small parts, and behind it the large ones as they are.
+ * The container format of messages and records: a head of small values, followed by opaque blobs.
  *
- * So a delta is put into a message, and taken out of it, without being looked at.
+ * So an encoded delta passes through a message without being parsed.
  */
 
 import { type ByteReader, readerLender } from '../../codec/byte-reader'
@@ -12,7 +12,6 @@ import { DecodeError } from '../../codec/decode-error'
 import { checkInput } from '../../codec/envelope'
 import type { Limits } from '../../codec/format'
 
-/** Writes a head, and puts blobs behind it. */
 export interface BlobWriter {
   readonly head: ByteWriter
   blob(bytes: Uint8Array): void
@@ -20,14 +19,13 @@ export interface BlobWriter {
   blobs(bytes: Uint8Array): void
 }
 
-/** Reads a head, and what is behind it. */
 export interface BlobReader {
   readonly head: ByteReader
-  /** It may be a view into the bytes that are read. */
+  /** Returns the next blob, which may share memory with the input. */
   blob(): Uint8Array
 }
 
-/** What `write` writes: the length of the head, the head, the blobs. */
+/** Returns the length of the head, the head and the blobs that `write` produces. */
 export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
   const head = byteWriter()
   const blobs: Uint8Array[] = []
@@ -44,7 +42,7 @@ export function withBlobs(write: (to: BlobWriter) => void): Uint8Array {
   return concatBytes([length.done(), head.done(), ...blobs])
 }
 
-/** Reads all of it, or throws a `DecodeError`. */
+/** Throws `DecodeError` unless `read` consumes exactly all bytes. */
 export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from: BlobReader) => Whole): Whole {
   checkInput(bytes, limits)
   const [size, start] = lendLength(bytes, 0, Math.min(bytes.length, 9), {}, [], from => [from.uint(), from.offset()])
@@ -82,7 +80,7 @@ export function readText({ head }: Pick<BlobReader, 'head'>): string {
 
 const sumBytes = 4
 
-/** A record with its checksum; the mark tells it from other kinds. */
+/** Encodes a record with a checksum. `mark` seeds the checksum, so that kinds of record cannot be confused. */
 export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Array {
   const body = withBlobs(write)
   const bytes = new Uint8Array(sumBytes + body.length)
@@ -91,7 +89,7 @@ export function checked(mark: number, write: (to: BlobWriter) => void): Uint8Arr
   return bytes
 }
 
-/** What is in such a record. Throws `DecodeError`. */
+/** Verifies and decodes a record with a checksum. Throws `DecodeError`. */
 export function opened<Whole>(
   bytes: Uint8Array,
   mark: number,

@@ -37,11 +37,11 @@ export interface ConnectionCodec {
   readonly decode: (bytes: Uint8Array, limits: Limits) => NodeMessage
 }
 
-/** The short form of changes that was made last, for the next connection. */
+/** The last compressed `changes` message, which the next connection of a broadcast can reuse. */
 export interface LastShort {
   flags: number
   body: Uint8Array | undefined
-  /** The brief change before it. */
+  /** The previous compact change, against which it was compressed. */
   before: Uint8Array | undefined
   bytes: Uint8Array
 }
@@ -53,24 +53,24 @@ export function lastShort(): LastShort {
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 const isCausal = 1
-/** The lives of both ends follow. */
+/** The sessions of both ends follow. */
 const hasLives = 2
-/** An acknowledgement; `hasSaved`: what is saved follows. */
+/** An acknowledgement. With `hasSaved`, the saved version follows. */
 const isAck = 4
 const hasSaved = 8
-/** Changes that stand for all before; `hasFrom`: their beginning follows. Else they follow on the ones before. */
+/** The interval starts at 0. With `hasFrom`, its start follows. With neither, it continues the previous interval. */
 const isFromStart = 8
 const hasFrom = 16
-/** The position of their end follows; else it is the next one. */
+/** The end of the interval follows. Otherwise it is the previous end plus one. */
 const hasEnd = 32
 /**
- * A single change, see `node/sync/brief.ts`; `hasWriter`: its writer is another one than before, and follows. With
- * `isAck`, which means nothing else then: how many bytes its state shares with that of the brief change before follows.
+ * A compact change, see `node/sync/brief.ts`. With `hasWriter`, a new writer id follows. The `isAck` bit is reused
+ * here: the length of the prefix shared with the previous compact change follows.
  */
 const isBrief = 64
-/** Longer brief changes are not remembered. */
+/** Longer compact changes are not remembered. */
 const briefBytesMax = 256
-/** One byte says so many. */
+/** The longest shared prefix, so that its length fits in one byte. */
 const sharedMax = 127
 const hasWriter = 128
 /**
@@ -83,13 +83,13 @@ const isKept = 8
 /** Fewer writers are not worth a table. */
 const tableMin = 8
 
-/** What one direction remembers of one class of data. */
+/** The values of earlier messages, kept for each direction and for eventual and causal data. */
 interface Said {
   own: number
   other: number
   upTo: number
   writer: ReplicaId | undefined
-  /** The last brief change. */
+  /** The last compact change. */
   brief: Uint8Array | undefined
   /** The writers of the last handshake, until the first short change ends the transfer. */
   table: WriterTable | undefined
@@ -102,8 +102,8 @@ const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, bri
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
 /**
- * A message to one peer that is so long says everything: it may be held back after it was encoded, as
- * `store/connections/outbound-queue.ts` does.
+ * From this size on, a message to one peer is self-contained. `store/connections/outbound-queue.ts` may delay it after
+ * encoding.
  */
 const longBytes = 1024
 
@@ -113,7 +113,10 @@ const longBytes = 1024
  */
 export type Tables = 'once' | 'kept' | undefined
 
-/** Makes the codec of a connection. `isShort`: whether the other end knows the short forms, and bytes among values. */
+/**
+ * Creates the codec of a connection. `isShort` is true if the peer reads compressed messages, and values that contain
+ * bytes.
+ */
 export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs, tables?: Tables): ConnectionCodec =>
   new StatefulCodec(isShort, last, codecs, tables)
 
@@ -190,7 +193,7 @@ function decodeCut(said: Said, flags: number, bytes: Uint8Array, reader: ByteRea
   return withIds(reader, bytes, table, limits.sizeMax ?? sizeMaxDefault)
 }
 
-/** Notes between which lives a message goes; true if others were meant before. */
+/** Records the sessions of a message. If they have changed, resets the remembered values and returns true. */
 function isOther(said: Said, own: number, other: number): boolean {
   if (said.own === own && said.other === other) return false
   said.own = own
@@ -251,7 +254,7 @@ function encodeChanges(
 
 const remembered = (brief: Uint8Array): Uint8Array | undefined => (brief.length > briefBytesMax ? undefined : brief)
 
-/** How many bytes the states of two brief changes begin with alike. */
+/** Returns the length of the common prefix of two compact changes' states. */
 function sharedBytes(brief: Uint8Array, before: Uint8Array): number {
   const start = stateStart(brief)
   const startBefore = stateStart(before)
@@ -261,7 +264,7 @@ function sharedBytes(brief: Uint8Array, before: Uint8Array): number {
   return shared
 }
 
-/** A brief change without the beginning of its state. */
+/** Removes the shared prefix from the state of a compact change. */
 function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
   const start = stateStart(brief)
   const left = new Uint8Array(brief.length - shared)

@@ -11,7 +11,6 @@ import type { StepContext } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'
 import { checked, opened, readFlag, readText, writeText } from './blobs'
 
-/** How many names a list of members may have. */
 const namesMax = 1024
 const membersMark = 0x53a2
 
@@ -36,7 +35,6 @@ export function readMembers(from: BlobReader): Members {
   return membersOf(epoch, members, isJoint ? next : undefined, names())
 }
 
-/** The members as a record. */
 export function encodeMembers(members: Members): Uint8Array {
   return checked(membersMark, to => writeMembers(to, members))
 }

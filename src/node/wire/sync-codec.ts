@@ -86,7 +86,7 @@ export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMess
   }),
 })
 
-/** What is saved is mostly all that was seen, without gaps: then a 1 says so. */
+/** The saved version usually equals the gapless part of `seen`, and is then written as a single 1. */
 function writeSaved(to: BlobWriter, { seen, saved }: Omit<MessageOf<'hello'>, 'kind'>): void {
   const isAll = compareVersions(saved, versionOf(seen)) === 'equal'
   to.head.uint(isAll ? 1 : 0)

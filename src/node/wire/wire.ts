@@ -1,8 +1,8 @@
 /**
- * Messages of nodes as bytes: the protocol numbers, and the codec that each of them selects.
+ * Encodes the messages of nodes: the protocol numbers, and the codec that each of them selects.
  *
- * A message starts with one byte of version and kind. Bytes that do not decode throw a `DecodeError`, within the
- * limits. Left out: frames, checksums and authorization (`store/`).
+ * A message starts with one byte of version and kind. Invalid bytes, or bytes over the limits, throw a `DecodeError`.
+ * Frames, checksums and authorization belong to `store/`.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -61,7 +61,7 @@ const byName = kindsMax - 1
 /** A message that every release skips. */
 const skipped: Uint8Array = /* @__PURE__ */ withBlobs(to => writeNumber(to, byName))
 
-/** The bytes of a message. Equal messages have equal bytes. */
+/** Equal messages encode to equal bytes. */
 export function encodeMessage(message: NodeMessage, codecs: Codecs): Uint8Array {
   return withBlobs(to => {
     if ('sync' in message) writeClassMessage(to, message)
@@ -88,11 +88,11 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
 }
 
 /**
- * The same for a peer of an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas say by themselves that they need
- * a newer program (`types/struct.ts`).
+ * Encodes a message for an earlier release: 0ea9a66 if `isLate`, else 4cafbd4. Deltas carry their own marker if they
+ * need a newer release (`types/struct.ts`).
  */
 export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: boolean): Uint8Array {
-  // They do not split fragments: the first piece stands for the whole.
+  // Release 4cafbd4 does not know parts, so the whole fragment replaces the first part.
   if (!isLate && 'sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
     const { session, to, upTo, number, isLast, head, whole: bytes } = message.sync
     const sync = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes } as const
@@ -104,7 +104,7 @@ export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: b
 }
 
 /**
- * The message that bytes stand for.
+ * Decodes a message.
  *
  * @throws DecodeError `upgrade` for a kind of message that only a newer program knows; it may be skipped.
  * @throws DecodeError for anything else that `encodeMessage` does not write, or that is beyond the limits.

@@ -1,6 +1,4 @@
-/**
- * Turns declared content into a change by a reserved writer. See docs/internals/initial.md.
- */
+/** Turns declared content into a change by a reserved writer. */
 
 import { emptyContext, highestOf, rangeContext } from '../../clocks/causal-context'
 import { type Dot, dotText } from '../../clocks/dot'
@@ -24,7 +22,7 @@ export interface PlacedSeed extends Seed {
   readonly place: Place
 }
 
-/** Returns the seed of a place in `root`; undefined if the content is empty. Throws for invalid content. */
+/** Returns the seed of a leaf field of `root`, or undefined if the content is empty. Throws for invalid content. */
 export function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedSeed | undefined {
   const { type, names } = place
   const name = initialName(names[0] ?? '')
@@ -50,7 +48,7 @@ export function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedS
   }
 }
 
-/** Hashes a state in the named form, so that empty fields of its records do not count. */
+/** Hashes struct fields by name, so that adding an empty field does not change the hash. */
 export function hashOf(type: AnyCrdt, state: unknown, salt: unknown = null): number {
   const writer = hashWriter(0)
   writer.value(salt)
@@ -74,7 +72,10 @@ function written({ type, content }: Template, writer: string): Delta<AnyCrdt> {
 /** Matches the causal types whose state never returns to bottom. */
 const keepsTraces = /^(text|rich(Text|Document).*|list|movableList.*|(pn|g|resettable)Counter)$/
 
-/** Returns the removal of a dot that never arrives. It stays, so an emptied dot store differs from an untouched one. */
+/**
+ * Returns the tombstone of a change that never arrives. It is permanent, so an emptied field differs from an untouched
+ * one.
+ */
 function markerOf({ kind, tag, bottom, cell }: AnyCrdt & { readonly cell?: AnyCrdt }, dot: Dot): unknown {
   if (kind === 'lattice' || keepsTraces.test(tag)) return undefined
   const removal = [dotEntry(dot.id, dot.counter, goneStamp, undefined)]

@@ -1,5 +1,8 @@
 /**
- * Shows seeds in untouched fields, adds them to first edits, and checks those of peers.
+ * Implements initial content as *seeds*: changes by a reserved writer, which every replica computes identically.
+ *
+ * A seed shows in an untouched field, travels with the field's first edit, and is verified when a peer sends it. See
+ * docs/internals/initial.md.
  */
 
 import { joinContexts } from '../../clocks/causal-context'

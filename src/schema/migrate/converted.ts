@@ -199,7 +199,7 @@ function intercepted(edit: unknown, around: Around): unknown {
   })
 }
 
-/** A value that cannot be shown must not be overwritten by an edit of what shows in its place. */
+/** Throws if a stored value cannot be converted, so that an edit of its fallback does not overwrite it. */
 function convertStored(value: unknown, convert: (value: unknown) => unknown): void {
   try {
     convert(value)

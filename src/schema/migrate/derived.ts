@@ -67,7 +67,7 @@ function registerFrom(type: AnyCrdt): (initial: unknown) => AnyCrdt {
       }),
     }
   }
-  // A node replays changes by value, so it must tell "never written" from a write of the register's own initial value.
+  // A node replays changes by value, so "never written" must differ from a write of the register's own initial value.
   const stored = withSurface(type, surface(undefined))
   return initial => lensType({ stored, shape: type }, surface(initial))
 }

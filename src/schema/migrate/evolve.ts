@@ -16,7 +16,7 @@ import { homeOf, needsOrder } from './guarantee'
 import { impossible, messageOf, storedType } from './lens'
 import { recordLens, type Slot, valueIn } from './record'
 
-/** What one call of `evolve` leaves in a schema. */
+/** The metadata that one call of `evolve` adds to a schema. */
 interface Note extends Migrating {
   readonly before: readonly Slot[]
   readonly changed: readonly Slot[]

@@ -1,6 +1,4 @@
-/**
- * Decides which changes of a guarantee hold while old clients write. A field never leaves the place where it is stored.
- */
+/** Decides which changes of a guarantee are safe while old clients write. */
 
 import { show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
@@ -12,7 +10,10 @@ import type { Slot } from './record'
 
 type Declarations = NonNullable<Slot['declarations']>
 
-/** Returns the class in which a field is stored; undefined for weak, strong and quorum fields, and inside records. */
+/**
+ * Returns the class in which a field is stored, which no migration changes. Undefined for weak, strong and quorum
+ * fields, and inside structs.
+ */
 export function homeOf({ declarations }: Pick<Slot, 'declarations'>): ReturnType<typeof classOf> {
   return declarations && classOf(declarations.at(-1) as Guaranteed)
 }

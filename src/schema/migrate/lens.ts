@@ -1,5 +1,6 @@
 /**
- * A lens is a type with the states and bytes of a stored type, and with its own view, mutators and facets.
+ * A lens is a type with the states and bytes of a stored type, but with its own view, mutators and facets (the code
+ * behind undo, `reconcile` and `why`).
  */
 
 import { InvariantError } from '../../core/base/error'
@@ -15,7 +16,6 @@ export function withSurface({ facets: _, ...type }: AnyCrdt, surface: Surface): 
   return { ...type, ...surface }
 }
 
-/** Makes a lens. */
 export function lensType<L extends Lens>(lens: L, surface: Surface): AnyCrdt {
   return { ...withSurface(lens.stored, surface), lens }
 }

@@ -12,7 +12,7 @@ export function assign(type: AnyCrdt, scope: Scope<unknown>, value: unknown): vo
   facetsOf(type).reconcile(scope, value, () => undefined)
 }
 
-/** Returns the scope of a new, empty copy. */
+/** Returns the scope of an empty scratch value. Its mutators work as usual, but nothing is stored or sent. */
 export function scratchScope(type: AnyCrdt): Scope<unknown> {
   const writer = replicaId('scratch')
   let state: unknown = type.bottom

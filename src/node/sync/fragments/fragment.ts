@@ -20,51 +20,47 @@ import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf } from '../item-size'
 import { placesOf, withPlace } from '../leaf-fields'
 
-/** A fragment is at most so large where its entries allow it. */
+/** The size limit of a fragment, unless a single entry is larger. */
 const bytesMax = 64 * 1024
-/**
- * No fragment holds more entries: some 3 ms of work. Fewer would share less, and take a third more bytes than the
- * whole.
- */
+/** About 3 ms of work. Smaller fragments compress worse, and take a third more bytes than the unsplit state. */
 const entriesMax = 2500
 const entriesFirst = 200
-/** A text or list of this size, in entries, is not cut: as a whole it takes fewer bytes. */
+/** A text or list with at most this many entries is not split, because it compresses better whole. */
 const wholeMax = 500
-/** Nor is a tangled one, up to so many bytes: a message takes 16 MiB. */
+/** A sequence that splits poorly (`isTangled`) stays whole up to this size. A message holds 16 MiB. */
 const tangledBytesMax = 14 * 1024 * 1024
-/** And no state more fragments. */
+/** The maximum number of fragments in one transfer. */
 const fragmentsMax = 0x10000
 
-/** The fragments of a version that are still to come: a value. */
+/** An immutable cursor over the remaining fragments of a version. */
 export interface Fragments<T extends AnyCrdt> {
   readonly type: T
   readonly version: Delta<T>
-  /** Which place is next, and which of its entries. */
+  /** The index of the next leaf field, and of the next entry in it. */
   readonly place: number
   readonly entry: number
-  /** Where in a long text or list, as its type says; undefined for its start. */
+  /** The type's own cursor inside a long text or list. Undefined at its start. */
   readonly within: unknown
-  /** How many entries the next one holds. */
+  /** The number of entries for the next fragment. */
   readonly entries: number
 }
 
-/** All fragments of a version. */
 export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
   return { type, version, place: 0, entry: 0, within: undefined, entries: entriesFirst }
 }
 
-/** What a version has seen, without its state, as bytes. */
+/** Encodes a version's causal context, without its state. */
 export function encodeHead<T extends AnyCrdt>(type: T, { names, seen, ahead, chains, stamp }: Delta<T>): Uint8Array {
   return encode(type, makeDelta<T>(names, seen, ahead, chains, stamp, type.bottom as State<T>))
 }
 
-/** The next fragment and what is left after it; undefined for nothing. Cost: O(fragment). */
+/** Returns the next fragment, and the cursor after it unless it was the last. O(fragment). */
 export function nextFragment<T extends AnyCrdt>(
   fragments: Fragments<T>,
 ): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
   const { type, entries } = fragments
   const { part, ...next } = cut(fragments)
-  // What is far too much is not encoded in vain: a letter takes two bytes of memory, an entry some more.
+  // Shrink a far too large part without encoding it. A character takes two bytes of memory, and an entry more.
   const size = entries === 1 ? 0 : heapSize(part)
   if (size > 16 * bytesMax)
     return nextFragment({ ...fragments, entries: Math.max(1, Math.floor((4 * entries * bytesMax) / size)) })
@@ -82,8 +78,7 @@ export function nextFragment<T extends AnyCrdt>(
 }
 
 /**
- * A state that holds just the next entries, and the place behind them. A part that cannot be taken apart counts as one
- * entry.
+ * Returns a state with only the next entries, and the position after them. An unsplittable field counts as one entry.
  */
 function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'place' | 'entry' | 'within'> & Cut {
   let part: unknown = type.bottom
@@ -124,7 +119,7 @@ interface Cut {
   readonly part: unknown
 }
 
-/** A state alone, in the frame of its type; `seen` of the version that it is of goes another way. */
+/** Encodes a state without its causal context, which the head carries. */
 export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
   const writer = quickWriter()
   type.write(writer, state)
@@ -133,7 +128,7 @@ export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
 }
 
 /**
- * What `encodeState` wrote of a version that has seen `seen`, and the dots that it removes ahead of them. Throws as
+ * Decodes the result of `encodeState`. Also returns the dots that it removes but that `seen` lacks. Throws like
  * `decode`.
  */
 export function decodeState<T extends AnyCrdt>(
@@ -148,24 +143,24 @@ export function decodeState<T extends AnyCrdt>(
   })
 }
 
-/** What was put together so far: a value. */
+/** The fragments received so far. Immutable. */
 export interface Assembly<T extends AnyCrdt> {
   readonly type: T
-  /** What the whole has seen, with the state so far. */
+  /** The full causal context, with the state received so far. */
   readonly version: Delta<T>
-  /** Which fragments have come, by number. */
+  /** True at the number of each received fragment. */
   readonly have: readonly boolean[]
-  /** How many there are, once the last one has come. */
+  /** The total number of fragments, known once the last one has arrived. */
   readonly count: number | undefined
 }
 
-/** Begins with the head. Throws as `decode`. */
+/** Starts an assembly from its head. Throws like `decode`. */
 export function assemblyOf<T extends AnyCrdt>(type: T, head: Uint8Array, limits: Limits = {}): Assembly<T> {
   return { type, version: decode(type, head, limits), have: [], count: undefined }
 }
 
 /**
- * With one more fragment, numbered from 0; the same when it is there already. O(fragment).
+ * Adds a fragment, numbered from 0. Returns the same assembly for a duplicate. O(fragment).
  *
  * @throws DecodeError as `decode`, and nothing was applied.
  */
@@ -181,7 +176,7 @@ export function withFragment<T extends AnyCrdt>(
   const { type, version } = assembly
   const { names, seen, chains, stamp } = version
   const [part, ahead] = decodeState(type, bytes, seen, limits)
-  // Parts hold different keys: with nothing seen on either side, each side keeps what it has.
+  // Fragments hold different keys. With empty contexts, the join is a union that removes nothing.
   const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
   const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)
   const have = Array.from({ length: Math.max(number + 1, assembly.have.length) }, (_, i) => assembly.have[i] === true)
@@ -194,13 +189,13 @@ export function withFragment<T extends AnyCrdt>(
   }
 }
 
-/** How many fragments have come without a gap. */
+/** Returns the number of fragments before the first missing one. */
 export function fragmentsHad({ have }: Assembly<AnyCrdt>): number {
   const gap = have.indexOf(false)
   return gap < 0 ? have.length : gap
 }
 
-/** The version, when all of it is there. */
+/** Returns the version once all fragments have arrived. */
 export function assembled<T extends AnyCrdt>(assembly: Assembly<T>): Delta<T> | undefined {
   return fragmentsHad(assembly) === assembly.count ? assembly.version : undefined
 }

@@ -20,7 +20,6 @@ import { assembled, assemblyOf, fragmentsHad, withFragment } from './fragment'
 import { type Fragment, type Part, withPart } from './part'
 import { beginFragments, moreFragments, moreParts, resendFragment } from './send-fragments'
 
-/** The extension. */
 export const fragments: FragmentsExtension = {
   begin: beginFragments,
   resend: resendFragment,
@@ -81,7 +80,7 @@ function receiveProgress(step: Step, name: string, message: MessageOf<'had' | 'h
   else moreParts(step, peer, transfer, message)
 }
 
-/** Returns the decoding limits, less the memory that unfinished transfers take. O(peers + what is new). */
+/** Returns the decoding limits, less the memory of unfinished transfers. O(peers + newly received data). */
 export function transferLimits({ options: { limits }, event: { room, schemas }, state }: Step): MemoryLimits {
   if (room === undefined) return limitsOf({ limits, schemas })
   let { bytes } = room

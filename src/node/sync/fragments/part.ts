@@ -1,8 +1,8 @@
 /**
- * Splits the bytes of a long fragment into parts, so that other messages can pass a single large value.
+ * The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
  *
  * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
- * others follow when the peer reports progress. Parts are used on reliable connections only.
+ * rest follow when the peer reports progress. Parts are used on reliable connections only.
  */
 import { DecodeError } from '../../../codec/decode-error'
 import { type MemoryLimits, sizeMaxDefault } from '../../../codec/format'
@@ -11,23 +11,23 @@ import type { MessageOf } from '../sync-message'
 export type Fragment = MessageOf<'fragment'>
 export type Part = MessageOf<'part'>
 
-/** What is longer is sent in parts of this size. */
+/** A longer fragment is sent in parts of this size. */
 const partBytesMax = 128 * 1024
 /** The limit on parts in flight. It is low, so that other messages wait little on a slow connection. */
 const inFlightMax = 4
 
-/** How much of a fragment was sent, in parts of which size. */
+/** The progress of a fragment that is sent in parts. */
 export interface Sending {
   readonly fragment: Fragment
   readonly partBytes: number
   readonly sent: number
 }
 
-/** The first part of a fragment, and what was sent with it; undefined for one that goes as it is. */
+/** Returns the first part and the progress after it, or undefined if the fragment is sent whole. */
 export function partsOf(fragment: Fragment, messageBytes: number): readonly [Part, Sending] | undefined {
   const partBytes = Math.min(partBytesMax, messageBytes)
   const { length } = fragment.bytes
-  // Beyond that no peer takes it: as a whole it is not sent, and the application is told.
+  // No peer accepts more than `sizeMaxDefault`. Left whole, the message is dropped and reported to the application.
   if (length <= partBytes || length > sizeMaxDefault) return undefined
   return [partOf(fragment, 0, partBytes), { fragment, partBytes, sent: partBytes }]
 }
@@ -37,7 +37,7 @@ function partOf(fragment: Fragment, from: number, partBytes: number): Part {
   return {
     ...fragment,
     kind: 'part',
-    // Of many writers it is as long as the rest.
+    // With many writers, the head is as long as a part.
     head: from === 0 ? fragment.head : undefined,
     from,
     size: bytes.length,
@@ -46,7 +46,7 @@ function partOf(fragment: Fragment, from: number, partBytes: number): Part {
   }
 }
 
-/** The parts that follow when a peer has so many bytes, and what was sent with them. */
+/** Returns the parts to send once the peer has `had` bytes, and the progress after them. */
 export function partsAfter({ fragment, partBytes, sent }: Sending, had: number): readonly [Part[], Sending] {
   const parts: Part[] = []
   const end = Math.min(fragment.bytes.length, had + inFlightMax * partBytes)
@@ -66,7 +66,7 @@ export interface PartialFragment {
 const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 /**
- * What has come with one more part; the same if it is not the next one. Memory: at most twice what has come.
+ * Appends a part, or ignores it if it is out of order. Allocates at most twice the bytes received.
  *
  * @throws DecodeError when the whole would be too large.
  */

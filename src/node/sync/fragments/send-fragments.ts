@@ -24,7 +24,7 @@ const sharedMax = 256
 const sharedHead = /* @__PURE__ */ memoByIdentity(({ type, version }: Fragments<AnyCrdt>) => encodeHead(type, version))
 const sharedFragment = /* @__PURE__ */ memoByIdentity((start: Fragments<AnyCrdt>) => nextFragment(start))
 
-/** The fragments of a delta, without the dots of its own that are gone: their head says that they were seen. */
+/** Splits a delta without the tombstones of its own dots. The causal context in the head implies them. */
 const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity((delta: Delta<AnyCrdt>) =>
     fragmentsOf(type, delta.names ? merge(type, { ...emptyDelta(type), names: false }, delta) : delta),
@@ -55,10 +55,10 @@ export function beginFragments(
 
 const atStart = { had: 0, sent: 0, again: -1, sending: undefined }
 
-/** The peer has the first `count`: the next are sent. */
+/** Sends more fragments after the peer has acknowledged the first `count`. */
 export function moreFragments(step: Step, peer: Receiver, transfer: FragmentTransfer, count: number): void {
   const had = Math.max(transfer.had, Math.min(count, transfer.sent))
-  // It has forgotten what it had, as a server does when a client is gone.
+  // The peer has dropped the transfer, as a server does when a client disconnects.
   const hasForgotten = count === 0 && transfer.had > 0
   if (hasForgotten || had > transfer.had) {
     const sending = transfer.sending && transfer.sending.fragment.number >= had ? transfer.sending : undefined
@@ -71,7 +71,7 @@ export function moreFragments(step: Step, peer: Receiver, transfer: FragmentTran
   }
 }
 
-/** The peer has so many bytes of the fragment that it is sent in parts: the next follow. */
+/** Sends more parts after the peer has acknowledged `had` bytes of a fragment. */
 export function moreParts(
   step: Step,
   peer: Receiver,
@@ -118,7 +118,7 @@ function sendFragments(step: Step, peer: Receiver, from: FragmentTransfer, most:
     }
   }
   peer.transfer = transfer
-  // One flight stands for all of them. Nothing else leaves before a peer has the state that it begins with.
+  // The transfer counts as one message in flight. A snapshot fills the window, because later changes depend on it.
   if (peer.out.flights.length === 0)
     addFlight(peer.out, { upTo, bytes: from.isChange ? 0 : windowBytes, seen, after: seen }, step.nowMs)
 }

@@ -22,32 +22,30 @@ export interface Fingerprint {
   readonly high: number
 }
 
-/** Whether two fingerprints are the same; not that of what is not there. */
 export function samePrint(a: Fingerprint, b: Fingerprint | undefined): boolean {
   return a.low === b?.low && a.high === b.high
 }
 
 /** The fingerprints of one type's states. */
 export interface Fingerprinter {
-  /** Of a state that is no map, as a whole. */
+  /** Hashes a state that is not a map. */
   whole(state: unknown): Fingerprint
-  /** Of one entry of a map. */
+  /** Hashes one entry of a map. */
   entry(key: Scalar, value: unknown): Fingerprint
-  /** Of a node, or of its one entry. O(1) once it was computed. */
+  /** Hashes a trie node. A node with one entry has that entry's fingerprint. O(1) once cached. */
   node(node: AnyChamp): Fingerprint
-  /**
-   * Computes those of a node from below, at most about so many entries; how many of these are left over: 0 when not
-   * done.
-   */
+  /** Fills the cache bottom-up, within a budget of entries. Returns the remaining budget, or 0 if unfinished. */
   warm(node: AnyChamp, entries: number): number
 }
 
-/** Returns the descriptor that hashes and writes a place. `isNamed`: in the form that all schema versions agree on. */
+/**
+ * Returns the type that hashes and encodes a leaf field. With `isNamed`, struct fields are written by name, so that all
+ * schema versions agree.
+ */
 export function formOf(type: AnyCrdt, isNamed: boolean): AnyCrdt {
   return isNamed && layoutOf(type)[1] !== undefined ? namedForm(type) : type
 }
 
-/** Finds the fingerprints of a type's states. */
 export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => {
   const known = new WeakMap<object, Fingerprint>()
   const hashed = (state: unknown): Fingerprint => {
@@ -58,7 +56,7 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
   const remembered = memoByIdentity(hashed as (state: object) => Fingerprint)
   const whole = (state: unknown): Fingerprint =>
     typeof state === 'object' && state !== null ? remembered(state) : hashed(state)
-  // A map of one entry, whatever node it stands in: what it writes is the entry.
+  // Hashed as a map of one entry, so that its position in the trie does not matter.
   const entry = (key: Scalar, value: unknown): Fingerprint => hashed(champNode(1, 0, [key, value], 1, null))
   const node = (of: AnyChamp): Fingerprint => {
     if (of.size === 0) return { low: 0, high: 0 }
@@ -92,7 +90,7 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
   return { whole, entry, node, warm }
 })
 
-/** The fingerprint of all that a state of `type` holds. */
+/** Returns the fingerprint of a whole state. */
 export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerprint {
   const writer = hashWriter(3)
   const places = [...placesOf(type, state)]
@@ -110,8 +108,8 @@ export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerp
 }
 
 /**
- * Computes the fingerprints of a state for about so many entries more; whether all are known then. So the first time,
- * which is O(n), can be spread over many steps. A part that is no map is computed at once.
+ * Caches the fingerprints of about `entries` more map entries, and returns true once all are cached. This spreads the
+ * first O(n) computation over many steps. Other types are hashed in one go when needed.
  */
 export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number, isNamed = false): boolean {
   let left = entries
@@ -123,17 +121,16 @@ export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number,
   return true
 }
 
-/** The sub-ranges of a range, by their next five bits: which hold something, and their fingerprints. */
+/** The 32 subranges of a range, by the next five hash bits: a bitmap of the non-empty ones, and their fingerprints. */
 export interface Children {
   readonly kind: 'children'
   readonly bits: number
   readonly prints: readonly Fingerprint[]
 }
 
-/** Up to so many entries are compared by a list of them, more by the fingerprints of parts. */
+/** A range with at most this many entries is compared entry by entry, and a larger one by subranges. */
 export const listMax = 32
 
-/** The parts of a node at a level. */
 export function childrenOf(prints: Fingerprinter, node: AnyChamp, level: number): Children {
   const bits = (node.dataMap | node.nodeMap) >>> 0
   const held: Fingerprint[] = []
@@ -141,7 +138,7 @@ export function childrenOf(prints: Fingerprinter, node: AnyChamp, level: number)
   return { kind: 'children', bits, prints: held }
 }
 
-/** Calls `visit` for each part that either side holds, with what is held here, and with the fingerprint there. */
+/** Visits each subrange that either replica has, with the local node and the peer's fingerprint. */
 export function eachChild(
   node: AnyChamp,
   level: number,

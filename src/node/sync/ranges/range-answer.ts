@@ -32,13 +32,13 @@ import {
   type UnknownRange,
 } from './range-codec'
 
-/** So few are told without asking what the other side has. */
+/** This many entries are sent directly, without a further comparison. */
 const tellMax = 4
-/** An answer ends behind the range with which it becomes longer. */
+/** An answer ends after the range that takes it over this size. */
 const bytesMax = 32 * 1024
 
 /**
- * The answer of a version to `ask`. O(ranges) once its fingerprints are known, see `warmFingerprints`.
+ * Answers an encoded query. O(ranges) once the version's fingerprints are cached, see `warmFingerprints`.
  *
  * @throws DecodeError as `decode`.
  */
@@ -61,7 +61,10 @@ export function answerRanges<T extends AnyCrdt>(
   return answer.end(done)
 }
 
-/** What the asker did not ask about: it has another schema, or more places than it asked about at first. */
+/**
+ * Lists the non-empty fields that the first query omits. The peer has another schema, or more fields than one query
+ * holds.
+ */
 function addUnasked(
   type: AnyCrdt,
   state: unknown,
@@ -84,7 +87,7 @@ function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answe
   }
   const node = champUnder(state as AnyChamp, prefix)
   if (holds.kind === 'children') answerChildren(place, prefix, holds, node, answer)
-  // Far more than was listed: it is found out part by part what of it the other side lacks.
+  // This replica has far more entries than the peer listed, so narrow down by subranges.
   else if (node.size > 2 * listMax) answer.add({ place, prefix, holds: childrenOf(prints, node, prefix.length) })
   else answerList(place, prefix, holds, node, answer)
 }
@@ -110,7 +113,7 @@ function answerList(place: Place, prefix: Prefix, { prints }: Listed, node: AnyC
   answer.add({ place, prefix, holds: { kind: 'changes', lacks: [...lacks.values()], state: champOf(more) } })
 }
 
-/** The entries of any node as a map. */
+/** Rebuilds an inner trie node as a map of its own. */
 function mapOf(node: AnyChamp): AnyChamp {
   return champOf(champEntries(node))
 }

@@ -4,9 +4,9 @@
  * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its
  * own. The exact difference in each direction is then an ordinary delta.
  *
- * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023). We differ in three ways. Ranges are hash prefixes,
+ * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023), with three differences. Ranges are hash prefixes,
  * because both sides already have that tree. Only one side keeps state. Answers carry entries, so a removal follows
- * from the dots seen, not from absence.
+ * from the causal context, not from absence.
  */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
@@ -30,30 +30,30 @@ import {
 } from './fingerprint'
 import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-codec'
 
-/** How many ranges one question is about at most. */
+/** The maximum number of ranges in one query. */
 const rangesMax = 64
-/** After so many answers it is given up: what differs so much had better be sent as a whole. */
+/** The comparison is abandoned after this many answers, because sending the whole state is then cheaper. */
 const roundsMax = 64
 
-/** What was found out so far: a value. */
+/** The progress of a comparison. */
 export interface RangeAsker<T extends AnyCrdt> {
   readonly type: T
   /** The version that is compared; changes made meanwhile do not matter. */
   readonly own: Delta<T>
-  /** True if the peer reads the named form, so that schema versions do not matter. */
+  /** True if the peer reads struct fields by name, so that schema versions do not matter. */
   readonly isNamed: boolean
-  /** How many answers came. */
+  /** The number of answers received. */
   readonly round: number
-  /** What is to be asked about, the next question first. */
+  /** The ranges still to compare, in order. */
   readonly pending: readonly Range[]
-  /** What the other version has seen. */
+  /** The causal context of the peer's version. */
   readonly head: Delta<T> | undefined
   readonly ahead: CausalContext
-  /** The fingerprint of all that it holds. */
+  /** The fingerprint of the peer's whole state. */
   readonly print: Fingerprint | undefined
-  /** Its state as far as it is known: ours, but for what it was found to hold. */
+  /** The peer's state as reconstructed so far: ours, with the differences found. */
   readonly state: State<T>
-  /** Whether it came to nothing: the other side answered from another version, or there is too much that differs. */
+  /** True if the comparison failed: the peer answered from another version, or too much differs. */
   readonly isLost: boolean
 }
 
@@ -62,7 +62,6 @@ interface Range {
   readonly prefix: Prefix
 }
 
-/** Begins to compare a version with another one. */
 export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = false): RangeAsker<T> {
   const pending = placesOf(type, isNamed ? own.state : type.bottom).map(place => ({ place, prefix: [] }))
   const state = own.state as State<T>
@@ -80,14 +79,12 @@ export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = 
   }
 }
 
-/** Whether there is something left to ask. */
+/** Returns true if another query is needed. */
 export function isAsking({ pending, head, isLost }: RangeAsker<AnyCrdt>): boolean {
   return !isLost && (pending.length > 0 || head === undefined)
 }
 
-/**
- * The question that is to be asked now; the same bytes each time. O(ranges) once the fingerprints of `own` are known.
- */
+/** Encodes the current query, deterministically. O(ranges) once the fingerprints of `own` are cached. */
 export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pending }: RangeAsker<T>): Uint8Array {
   return encodeAsk(
     type,
@@ -109,7 +106,7 @@ function held({ place, prefix }: Range, state: unknown, isNamed: boolean): Asked
 }
 
 /**
- * With the answer to the question asked last. The first answer comes with the head of the version that answers.
+ * Applies the answer to the last query. The first answer comes with the peer's causal context (`head`).
  *
  * @throws DecodeError as `decode`, and nothing was applied.
  */
@@ -144,7 +141,7 @@ export function withAnswer<T extends AnyCrdt>(
   return { type, own, isNamed, round, pending, head: of, ahead, print, state: state as State<T>, isLost }
 }
 
-/** The other version, once nothing is left to ask; undefined before, and when what was told does not add up to it. */
+/** Returns the peer's version. Undefined if the comparison is unfinished, or the result has the wrong fingerprint. */
 export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | undefined {
   const { type, head, ahead, print, state } = asker
   if (asker.isLost || isAsking(asker) || head === undefined || print === undefined) return undefined
@@ -156,7 +153,10 @@ function learnWhole({ place, holds }: AnsweredRange, part: unknown): unknown {
   return holds.kind === 'unknown' ? place.type.bottom : holds.kind === 'all' ? holds.state : part
 }
 
-/** The other's map as far as it is known, with what one range of it holds; `own` is what was asked about. */
+/**
+ * Applies one answered range to the reconstructed map, and adds subranges that differ to `more`. `own` is the local
+ * map.
+ */
 function learnKeyed(
   { place, prefix, holds }: AnsweredRange,
   known: AnyChamp,

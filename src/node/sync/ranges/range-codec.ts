@@ -2,8 +2,9 @@
  * Encodes and decodes range queries and answers.
  *
  * A range is the entries of one field whose key hashes start with a prefix. Fields are sent with name and type, because
- * the peer may have another schema. In a named comparison the type is its outline, and records are hashed and written
- * by name. Release 4cafbd4 knows only the other kind, in which the type is a number.
+ * the peer may have another schema. In a *named* comparison, a type is sent as its outline (its description without
+ * struct fields), and struct fields are hashed and written by name. Release 4cafbd4 knows only the other kind, in which
+ * the type is a number.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'
@@ -19,50 +20,48 @@ import { type Place, placeAlong, placesOf } from '../leaf-fields'
 import type { Children, Fingerprint } from './fingerprint'
 import { formOf } from './fingerprint'
 
-/** Five bits of a hash a step, from the root of a map. */
+/** A path from the root of a map's trie, with five hash bits per level. */
 export type Prefix = readonly number[]
 
-/** The fingerprints of all entries of a range in hash order; of a state that is no map, its own if it is not bottom. */
+/** The fingerprints of a range's entries, in hash order. A state that is not a map has one, or none if it is empty. */
 export interface Listed {
   readonly kind: 'list'
   readonly prints: readonly Fingerprint[]
 }
 
-/** One range that is asked about: what the asker holds there. */
+/** A queried range, with the fingerprints of the querying replica. */
 export interface AskedRange {
   readonly place: Place
   readonly prefix: Prefix
   readonly holds: Children | Listed
 }
 
-/** What the other side holds in a range. */
+/** The content of the answering replica in a range. */
 export interface AnsweredRange {
   readonly place: Place
   readonly prefix: Prefix
   readonly holds:
     | Children
-    /** Little: it wants to hear what the asker holds entry by entry. */
+    /** It has few entries, and requests a fingerprint for each entry. */
     | { readonly kind: 'want' }
-    /** All that it holds there. */
+    /** Its whole content in the range. */
     | { readonly kind: 'all'; readonly state: unknown }
-    /** Of what was listed it lacks those at these places of the list, and holds this besides. */
+    /** It lacks the listed entries at these indexes, and also has those in `state`. */
     | { readonly kind: 'changes'; readonly lacks: readonly number[]; readonly state: unknown }
-    /** Nothing: it does not know the place. */
+    /** It does not know the field. */
     | { readonly kind: 'unknown' }
 }
 
-/** An answer. */
 export interface RangeAnswer {
-  /** Of all that the answering version holds. */
+  /** The fingerprint of the whole answering version. */
   readonly print: Fingerprint
-  /** The dots that the answering version removes ahead of their changes. */
+  /** The dots that the answering version has removed before receiving their changes. */
   readonly ahead: CausalContext
-  /** How many of the ranges that were asked about it answers; the others are to be asked about again. */
+  /** The number of queried ranges that it answers. The next query repeats the rest. */
   readonly done: number
   readonly ranges: readonly AnsweredRange[]
 }
 
-/** The bytes of what is asked. */
 export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly AskedRange[], isNamed = false): Uint8Array {
   const writer = byteWriter()
   writer.uint((isFirst ? 1 : 0) + (isNamed ? 2 : 0))
@@ -75,14 +74,14 @@ export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly Aske
   return seal(writer.done(), fingerprintOf(type), writer.version())
 }
 
-/** What is asked, and whether it is the first that the asker asks. */
+/** A decoded query. */
 export interface RangeAsk {
   readonly isFirst: boolean
   readonly isNamed: boolean
   readonly ranges: readonly (AskedRange | UnknownRange)[]
 }
 
-/** What is asked. Throws as `decode`. */
+/** Throws like `decode`. */
 export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, state: unknown = type.bottom): RangeAsk {
   return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
     const flags = reader.uint()
@@ -100,7 +99,7 @@ export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, stat
   })
 }
 
-/** A range of a place that is not known here. */
+/** A queried range of a field that this replica does not know. */
 export interface UnknownRange {
   readonly place?: undefined
   readonly outline?: string | undefined
@@ -110,8 +109,8 @@ export interface UnknownRange {
 const kinds = ['want', 'children', 'all', 'changes', 'unknown'] as const
 
 /**
- * Stands before a range whose values hold bytes: one more range, of a place without a name. Earlier releases cannot
- * read bytes, and take it for a place that only a newer program knows.
+ * Precedes a range whose values contain bytes, which earlier releases cannot read. It looks like a range of a nameless
+ * field, so they report that an upgrade is needed.
  */
 const bytesMark = [1, 7, 0, 0] as const
 /** The same for dates, which no release of 0.1 reads. */
@@ -120,14 +119,13 @@ const dateMark = [1, 7, 0, 1] as const
 /** Writes an answer range by range, so that it can be ended when it is long enough. */
 export interface AnswerWriter {
   readonly isNamed: boolean
-  /** How many bytes there are so far. */
+  /** Returns the number of bytes written so far. */
   size(): number
   add(range: AnsweredRange | UnknownRange): void
-  /** The answer to the first `done` ranges that were asked about. */
+  /** Finishes the answer, which covers the first `done` queried ranges. */
   end(done: number): Uint8Array
 }
 
-/** Begins an answer. */
 export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalContext, isNamed = false): AnswerWriter {
   const writer = byteWriter()
   writePrint(writer, print)
@@ -156,7 +154,7 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
       if (!isNamed) writer.markBytes(start, bytesMark, dateMark)
     },
     end(done) {
-      // The asker could not read carried fields. It gives up if nothing is answered.
+      // The peer could not read fields of other schema versions. An empty answer makes it abandon the comparison.
       if (writer.needsForm) return answerWriter(type, print, ahead).end(0)
       writer.uint(0)
       writer.uint(done)
@@ -166,7 +164,7 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
 }
 
 /**
- * What was answered by a version that has seen `seen`. Throws as `decode`.
+ * Decodes an answer from a version with the causal context `seen`. Throws like `decode`.
  *
  * @throws DecodeError `upgrade` when the other side holds a field that is not known here.
  */
@@ -234,7 +232,7 @@ function writePlace(writer: Writer, place: Place, isNamed: boolean): void {
   else writer.uint(typeNumber(place))
 }
 
-/** A place as it was written: with a number, or in a named comparison with an outline. */
+/** A decoded field reference. Its type is a number, or an outline in a named comparison. */
 interface WrittenPlace {
   readonly names: readonly string[]
   readonly number: number | undefined
@@ -256,7 +254,7 @@ function readPlace(places: readonly Place[], reader: Reader, isNamed: boolean): 
   return { names, place, number, outline }
 }
 
-/** Returns the place of a field that this schema lacks; undefined if it cannot be carried. */
+/** Returns the leaf for a field that this schema lacks, or undefined if its type is unknown. */
 function carriedPlace(
   type: AnyCrdt,
   reader: Reader,
@@ -278,7 +276,6 @@ function carriedPlace(
   )
 }
 
-/** The number that stands for the type of a place. */
 function typeNumber({ type }: Place): number {
   return fingerprintOf(type) >>> 4
 }

@@ -23,7 +23,6 @@ import { warmFingerprints } from './fingerprint'
 import { answerRanges } from './range-answer'
 import { askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-asker'
 
-/** The extension. */
 export const ranges: RangesExtension = {
   compare,
   warm,
@@ -91,14 +90,14 @@ function isWarm(step: Step, version: Delta<AnyCrdt>, isNamed: boolean): boolean 
   return false
 }
 
-/** The next step of computing fingerprints, and what waits for them. */
+/** Computes more fingerprints, and sends the queries and answers that waited for them. */
 function warm(step: Step): void {
   const { state } = step
   state.isWarming = false
   for (const [name, peer] of state.peers) {
     if (peer.transfer?.kind === 'ranges' && peer.transfer.asker.round === 0) sendQuery(step, peer)
     if (peer.query?.ask !== undefined) sendAnswer(step, editPeer(step, name))
-    // One state a step.
+    // Work on only one state per step.
     if (state.isWarming) return
   }
 }
@@ -161,6 +160,6 @@ function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>):
   if (isRefused(step)) return
   peer.transfer = { kind: 'found', life, theirs }
   step.sending?.sendTo(step, name)
-  // It is told what is here now, so that it need not ask in its turn.
+  // Report the new version, so that the peer need not start its own comparison.
   sendHandshake(step, name)
 }
