@@ -1,8 +1,9 @@
 /**
  * Turns an edit in an editor into changes of the stored text.
  *
- * An editor shows every stored character, but maybe not its marks or its block, and it may add fillers. So its lines
- * are compared with those it had before, and only that difference is written.
+ * An editor shows every stored character, but maybe not its marks or its block. It may also add fillers: lines that it
+ * needs but that are not stored, such as a missing table cell. So its lines are compared with those it had before, and
+ * only that difference is written.
  */
 
 import { valuesEqual } from '../codec/value'
@@ -137,7 +138,7 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Infi
 
 /**
  * Gives each line the line feed that followed its last kept text, unless the line was split. So Enter at the end of a
- * line adds a whole line after it, and text that others type at that end stays before the new line.
+ * line adds a whole line after it, and text typed there concurrently stays before the new line.
  */
 function keepLineFeeds(
   stored: readonly Line[],
@@ -189,7 +190,7 @@ function blocksToStore(
     const isSame = isEnded && next === i + 1 && valuesEqual(was, line.block) && !(isFiller && line.text)
     return { line, i, block: isFiller ? was : block, was, isFiller, isSame, follows, isNew: !first }
   })
-  // Whether a line starts a container depends on the line before it.
+  // The previous line decides if a line starts a container.
   const isTouched = heirs.map(({ isSame, follows }, j) => !isSame || !follows || heirs[j - 1]?.isSame === false)
   const isReshaped = isTouched.includes(true) || older.length !== newer.length
   const byLine = new Map(heirs.map(heir => [heir.line, heir]))

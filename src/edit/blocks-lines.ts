@@ -19,11 +19,10 @@ export interface Line {
   readonly block: Block
   /** The line feed is not stored: the editor needs this line, for instance to fill a table. */
   readonly isFiller?: boolean
-  /** Identifies a line of an editor across an edit. It tells equal lines apart, such as empty cells. */
+  /** Identifies a line of an editor across an edit. It distinguishes equal lines, such as empty cells. */
   readonly key?: unknown
 }
 
-/** Makes a line. */
 export function lineOf(spans: readonly Span[], block: Block, isFiller = false): Line {
   return { text: spans.reduce((text, span) => text + span.text, ''), spans, block, isFiller }
 }

@@ -1,6 +1,4 @@
-/**
- * Carries a user's change of a block or of marks over to the stored value, which may hold more than the editor shows.
- */
+/** Merges changes of blocks and marks. */
 
 import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import { type Block, compact, type Parent, readShape, type Shape, type Values } from './blocks'

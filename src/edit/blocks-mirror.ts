@@ -21,7 +21,7 @@ export interface Mirror<Shown extends Line> {
   readonly replace: (range: LineRange, stored: readonly Line[], shown: readonly Shown[]) => void
   /** Notes an edit of a range, and returns its changes. `caret` counts from the start of the range. */
   readonly edit: (range: LineRange, shown: readonly Shown[], caret?: number) => Changes
-  /** Notes, before `edit`, that others may see the edited range differently. */
+  /** Notes, before `edit`, that other users may see the edited range differently. */
   readonly invalidate: (range: LineRange) => void
   /** Returns, once, the invalidated lines. Showing them again makes all editors equal. */
   readonly takeInvalid: () => LineRange | undefined

@@ -73,13 +73,13 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
     })
     return free.filter(end => end > y).length
   })
-  // A cell that was merged into another comes back if someone typed in it. The merged cell then gives way.
+  // A merged cell reappears if a user typed in it concurrently. The cell that covered it then shrinks.
   if (!isRagged && widths.some(width => width !== widths[0])) return squared(children, true)
   const hasSpans = hasRowspans(rows)
   return rows.map(({ children: cells, lines, ...row }, y) => {
     let x = 0
     for (let width = widths[y] as number; width < Math.max(free.length, 1); width++) {
-      // A cell goes where its column is, unless that could push others under a cell from above.
+      // A missing cell goes into its column, unless that could push other cells under a rowspan.
       while (x < cells.length && (hasSpans || cells.some(cell => cell.id === columns[x]?.id))) x++
       const type = cells.length > 1 && cells.every(cell => cell.type === 'tableHeader') ? 'tableHeader' : 'tableCell'
       cells.splice(x++, 0, { type, children: [{ ...paragraph, lines: (cells.length === 0 && lines) || [filler()] }] })
@@ -89,8 +89,8 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
 }
 
 /**
- * A new row can land between a row and its concurrently added first or last cell. While empty, that cell serves the new
- * row.
+ * A new row can land between a row and its concurrently added first or last cell. While empty, such a stray cell joins
+ * the new row.
  */
 function withoutStrays(rows: Row[]): Row[] {
   const main = new Map<unknown, number>()
@@ -100,7 +100,7 @@ function withoutStrays(rows: Row[]): Row[] {
   const sideOf = (y: number): number => Math.sign((main.get(rows[y]?.id) ?? y) - y)
   const taken = new Set<Row>()
   rows.forEach((row, y) => {
-    // Two strays next to each other have changed places.
+    // Two adjacent strays are swapped.
     const side = sideOf(y + sideOf(y)) ? -sideOf(y) : sideOf(y)
     const next = rows[y + side]
     if (!side || !next || sideOf(y + side)) return
@@ -141,7 +141,7 @@ export function tableIds(
     rows: (typeof own)[],
   ): void => {
     const inner = siblings.map(tree => kept(tree.children ?? [], path.length + 1))
-    // Under a cell from above, a position does not tell the column. New cells then get ids of their own.
+    // With rowspans, a cell's index does not determine its column. New cells then get ids of their own.
     const lenders = hasRowspans(siblings) ? [] : inner
     let x = 0
     siblings.forEach(({ type, attrs, children, lines = [] }, i) => {

@@ -57,7 +57,7 @@ export function carets(): Presence<Caret> {
 }
 
 /**
- * Returns a function that reads the carets of others. `locate` returns undefined for a selection outside of the shown
+ * Returns a function that reads the remote carets. `locate` returns undefined for a selection outside of the shown
  * text.
  */
 export function caretReader(

@@ -42,7 +42,7 @@ const sources = /* @__PURE__ */ new WeakMap<
   { readonly name: string; readonly type: AnyCrdt; readonly state: StructState }
 >()
 
-/** Returns the version of a field in a version of its class. */
+/** Returns the version of a field, given a version of the struct that holds it. */
 export function fieldVersion(
   { context, place }: StoreField,
   { seen, ahead, chains, stamp, state }: Delta<AnyCrdt>,
@@ -61,7 +61,7 @@ export function fieldVersion(
   return version
 }
 
-/** Returns the state of the class in a version. Throws for a version of another field. */
+/** Returns the state of the struct that holds the field in a version. Throws for a version of another field. */
 export function stateOfVersion({ context, place }: StoreField, version: FieldVersion): StructState {
   const source = sources.get(version)
   invariant(source?.name === place.name && source.type === context.plan[place.of], 'argument', () => {

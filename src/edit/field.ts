@@ -1,5 +1,7 @@
 /**
- * Reaches the state behind a handle. Nothing here is handed to applications.
+ * Internal access to the state behind a handle.
+ *
+ * A store keeps all fields of one class (`eventual` or `causal`) in one replicated struct.
  */
 
 import { invariant, show } from '../core/base/error'

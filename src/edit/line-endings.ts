@@ -24,7 +24,7 @@ const returnsIn = /* @__PURE__ */ memoByIdentity((state: object): readonly numbe
   [...viewText(textOf(state)).matchAll(/\r\n/g)].map(match => match.index),
 )
 
-/** Hides the `\r` of each `\r\n`. Texts that never had one pay nothing; others are searched after each change. */
+/** Hides the `\r` of each `\r\n`. Only texts that have had one are searched after each change. */
 export function hidingReturns(model: TextModel): ShownModel {
   let hasReturns = false
   const hidden = (state: unknown): readonly number[] => (hasReturns && state ? returnsIn(state) : [])

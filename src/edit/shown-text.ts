@@ -2,7 +2,8 @@
  * Tracks how the content of an editor relates to a text in a store.
  *
  * The editor may lag behind, for instance during a composition. Its edits are then transformed over the changes that it
- * has not shown. A branch for each editor would do the same, but every branch is a writer that costs for ever.
+ * has not shown. A CRDT branch for each editor would do the same, but each branch adds a writer id that is stored
+ * permanently.
  */
 
 import type { Dot } from '../clocks/dot'
@@ -46,7 +47,10 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
   const name = JSON.stringify([place.name, ...path])
   const model = hidingReturns(modelOf?.(type) ?? plainModel)
   const read = (state: StructState = classState(field)): unknown => partAt(field, state, path)[1]
-  /** The editor's content, after `waiting`, is this state with `repairs`. */
+  /**
+   * Applying `waiting` to the editor yields this state plus `repairs`, the corrections that are shown but not stored
+   * yet.
+   */
   let base = read()
   const content = trimmed(model.changes(undefined, base))
   let repairs = model.repairs(base, 0, Infinity)

@@ -1,5 +1,5 @@
 /**
- * The stored form of one field's undo steps: records that each say what has changed since the one before.
+ * The stored form of one field's undo steps: a log in which each record holds the changes since the previous one.
  *
  * The first snapshot is written whole, and later ones as differences. See docs/internals/undo.md.
  */
@@ -31,18 +31,18 @@ export interface FieldStep {
   readonly edits: readonly FieldEdit[]
 }
 
-/** What the records of a field add up to. */
+/** The state after replaying a field's records. */
 export interface Journal {
-  /** The type of the field's class, and the field's position in it. */
+  /** The type of the struct that holds the field, and the field's index in it. */
   readonly type: AnyCrdt
   readonly at: number
   readonly steps: Map<number, FieldStep>
   restored: RestoredDots
-  /** The last snapshot, as a version of the class. */
+  /** The last snapshot, as a version of that struct. */
   tip: Snapshot | undefined
   /** The number of records. */
   length: number
-  /** True for a map whose rows come and go. Its snapshots have only the rows of their edit. */
+  /** True for a partially loaded map. Its snapshots have only the rows of their edit. */
   isOfRows: boolean
 }
 
@@ -83,7 +83,7 @@ function hasOtherRows({ isOfRows, steps }: Journal, [id, { edits }]: Update['cha
   return !valuesEqual(keysOfEdit(known.at(-1) as FieldEdit), keysOfEdit(edits[known.length - 1] as FieldEdit))
 }
 
-/** Returns what a journal lacks of a track. */
+/** Returns the changes of a field's history that its journal lacks. */
 export function updateFor({ steps }: Journal, track: Track): Update {
   const { stack, restored } = track
   const removed = new Set(steps.keys())
@@ -177,7 +177,7 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
   const { type, at, tip } = journal
   const { seen, state } = snapshot
   const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
-  // After a rejected change or a new edition, the replica does not continue the one before.
+  // After a rejected change or a compaction, the snapshot does not extend the previous one.
   const follows =
     tip !== undefined &&
     (tip.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
@@ -210,7 +210,7 @@ function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | und
 
 type Generation = RestoredDots['young']
 
-/** Types also note made-up dots, so ids and counters are written as plain values. */
+/** Types also record synthetic dots (change ids), so ids and counters are written as plain values. */
 function writeDots({ head }: BlobWriter, known: Generation, dots: Generation): void {
   const changed: [string, RestoredDot | undefined][] = []
   eachDifference(known, dots, (key, _, entry) => changed.push([key, entry]))

@@ -91,7 +91,7 @@ export function nextStep(context: StoreContext, steps: readonly Step[]): Step | 
   return step
 }
 
-/** Returns true if the store has an edit, no part of it was rejected, and its undo brings back nothing that was. */
+/** Returns true if the store has an edit, no part of it was rejected, and undoing it restores no rejected content. */
 function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
   const { ledger, irreversible } = context.state().outbox[of]
   return (
@@ -124,7 +124,7 @@ function noteChange(recorder: Recorder, of: DataClass, before: Replica<AnyCrdt>)
   }
 }
 
-/** A step that others have interrupted this often ends, so that endless changes need no endless memory. */
+/** A step ends after this many interruptions by remote changes, which bounds its memory. */
 const editsMax = 256
 
 /** Starts a step, unless the next change joins the newest one. */

@@ -1,6 +1,4 @@
-/**
- * What the undo histories of a store remember. All of it is mutable, and none of it is handed to applications.
- */
+/** The internal, mutable state of a store's undo histories. */
 
 import { type CausalContext, hasSeen, highestOf, rangeContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
@@ -23,9 +21,12 @@ export interface StepOptions {
   readonly after?: Step['after']
 }
 
-/** A version of a class with the state of one field only. */
+/** A version of the store's `eventual` or `causal` data, with the state of one field only. */
 export type Snapshot = Delta<AnyCrdt> & {
-  /** The ledger at that time; a saved snapshot has none. Under another one, the same dots may have other content. */
+  /**
+   * The server's record of rejected changes at that time; not saved. After a rejection, the same change ids may have
+   * other content.
+   */
   readonly ledger?: Ledger | undefined
 }
 
@@ -36,7 +37,7 @@ export interface FieldEdit {
   readonly after: Snapshot
 }
 
-/** What one undo or redo reverts. */
+/** The edits that one undo or redo reverts. */
 export interface Step {
   /** Ascends over all steps of a store. */
   id: number
@@ -62,7 +63,7 @@ export interface UndoStack extends Steps {
   /** Runs `change`, and records it with these options. */
   record<Result>(options: StepOptions, change: () => Result): Result
   /**
-   * Undoes or redoes a step, and returns its selection. `selection` is for the way back, if the step lacks one. Returns
+   * Undoes or redoes a step, and returns its selection. `selection` is the fallback for the inverse step. Returns
    * undefined if there is nothing to do.
    */
   cross(direction: Direction, selection?: Json): Crossed | undefined
@@ -73,7 +74,7 @@ export interface UndoStack extends Steps {
 export interface Crossed {
   /** The selection that was kept with the step. */
   readonly selection: Json | undefined
-  /** The last change of each class. */
+  /** The last operation on `eventual` data and on `causal` data. */
   readonly operations: Record<string, OperationId>
 }
 
@@ -84,7 +85,7 @@ export interface Track {
   restored: RestoredDots
   /** True after `clear`. Saved steps that are found later are dropped too. */
   isCleared?: boolean
-  /** Undefined while they load. */
+  /** The lazily loaded part of the type, which has its inverse. Undefined while it loads. */
   facets: Facets<unknown> | undefined
   /** The fast comparison of containers loads with their facets. */
   showsSame: (type: AnyCrdt, a: unknown, b: unknown) => boolean
@@ -115,7 +116,7 @@ export function hasEdit(seen: CausalContext, { writer, after }: FieldEdit): bool
   return hasSeen(seen, writer, highestOf(after.seen, writer))
 }
 
-/** Returns the dots that the writer of an edit used for it. */
+/** Returns the dots (change ids) of an edit. */
 export function dotsOfEdit({ writer, before, after }: FieldEdit): CausalContext {
   const [from, to] = [highestOf(before.seen, writer) + 1, highestOf(after.seen, writer)]
   return rangeContext(writer, Math.min(from, to), to)

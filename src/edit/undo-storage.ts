@@ -16,7 +16,7 @@ import { addSteps, hasEdit, type Recorder, type Steps, type Track } from './undo
 
 /** A journal is rewritten once it has grown by the size of its first record, plus this. */
 const slackBytes = 16_384
-/** What a storage spends on a record besides its bytes. */
+/** The storage's overhead for each record. */
 const overheadBytes = 64
 
 /** A journal in the storage. */
@@ -157,7 +157,7 @@ function load(saving: Saving, track: Track, keys: string[]): void {
       account(stored, bytes)
     }
   } catch {
-    // The data do not depend on a history, so an unreadable one is dropped.
+    // The data does not depend on a history, so an unreadable one is dropped.
     restart(saving, track)
     return
   }
@@ -188,7 +188,10 @@ function collect(saving: Saving, changes: Changes, token: number): void {
   for (const [key, bytes] of added) changes.set(key, bytes)
 }
 
-/** A step that came and went between two writes leaves only restored dots, which older steps need. */
+/**
+ * A step that was added and removed between two writes leaves only the new ids of restored items, which older steps
+ * need.
+ */
 function isNews(journal: Journal, { removed, changed, restored }: Update): boolean {
   return removed.length + changed.length > 0 || (journal.steps.size > 0 && restored !== journal.restored)
 }
@@ -202,7 +205,7 @@ function isSaved(context: StoreContext, { place }: Track, { changed }: Update, t
   const { id, seen } = shownOf(state, place.of)
   const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : (disk.saved ?? seen)
   if (last !== undefined) return hasEdit(saved, last) || !hasEdit(seen, last)
-  // A step may be gone because of an undo that is not saved yet.
+  // A step may have been removed by an undo that is not saved yet.
   return highestOf(saved, id) >= highestOf(seen, id)
 }
 

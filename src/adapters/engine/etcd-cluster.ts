@@ -37,18 +37,18 @@ export interface EtcdClient {
 export type EtcdResponse = client.ITxnResponse
 export type EtcdWatchResponse = client.IWatchResponse
 
-/** Asks one server, which has until `options.deadline`. */
+/** Sends a request to one server, which must answer by `options.deadline`. */
 type Ask<T> = (server: EtcdClient, options: { readonly deadline: number }) => Promise<T>
 
-/** All servers as one. */
+/** A client for the whole cluster. */
 export interface EtcdCluster {
-  /** Asks something without an effect, again and of another server if need be. */
+  /** Sends a request without side effects, and retries it on other servers if needed. */
   readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
-  /** Asks something that has an effect: again only what was certainly not done. */
+  /** Sends a request with side effects. Retries only if it was certainly not applied. */
   readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
-  /** The server that is asked now. */
+  /** Returns the server in use. */
   readonly server: () => EtcdClient
-  /** From now on another server is asked. */
+  /** Switches to the next server. */
   readonly turn: () => void
   readonly pause: (ms: number) => Promise<void>
   readonly isClosed: () => boolean
@@ -63,7 +63,7 @@ const retryMsMin = 10
 /** Calls share a login, so its deadline has bounds of its own. */
 const [loginMsMin, loginMsMax] = [1000, 5000]
 
-/** The client takes a policy for each call; this one makes it once. */
+/** The client requires a retry policy. This one never retries. */
 type Policy = NonNullable<NonNullable<client.IOptions['faultHandling']>['global']>
 const once = { execute: async (run: (context: object) => unknown) => run({}) } as unknown as Policy
 
@@ -75,7 +75,7 @@ function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
   const driver = new client.Etcd3({
     hosts: [host],
     faultHandling: { global: once, host: () => once },
-    // A connection of its own: one that hangs is left behind when the client makes another.
+    // Without a local pool, gRPC would reuse a hung connection when the client reconnects.
     grpcOptions: { 'grpc.max_receive_message_length': -1, 'grpc.use_local_subchannel_pool': 1 },
     ...(credentials && { credentials }),
   })
@@ -126,11 +126,11 @@ function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
   }
 }
 
-/** Connects when it is first asked. */
+/** Connects on the first request. */
 export function etcdCluster(options: EtcdOptions): EtcdCluster {
   const { hosts, auth } = options
   invariant(hosts.length > 0, 'argument', () => 'etcd: hosts is empty. List at least one server.')
-  // Its client would look for a server of that name, and say so in its errors.
+  // The client would treat the password as part of the host name, and show it in its errors.
   invariant(!hosts.some(host => host.includes('@')), 'argument', () => {
     return 'etcd: hosts cannot contain a user and a password. Pass them as auth: { username, password }.'
   })
@@ -142,7 +142,7 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
   async function call<T>(ask: Ask<T>, { deadlineMs }: EngineDeadline, isRead: boolean): Promise<EngineOutcome<T>> {
     const endMs = performance.now() + deadlineMs
     const leftMs = () => endMs - performance.now()
-    // A server that hangs leaves time for another one, where that does no harm.
+    // Logins and reads get half of the remaining time, so that a hung server leaves time to try another.
     const shareMs = () => (servers.length > 1 ? Math.max(leftMs() / 2, Math.min(leftMs(), 50)) : leftMs())
     let reason = 'The deadline passed before the request was sent.'
     for (let tried = 1; ; tried++) {
@@ -187,13 +187,13 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
   }
 }
 
-/** etcd checks the token before it applies anything. A JWT gets old with each change to users or roles. */
+/** etcd checks the token before it applies anything. A JWT becomes stale with each change to users or roles. */
 const staleToken = /invalid auth token|revision (of auth store|in header) is old|user name is empty/
 
 /** Returns true if the quota is used up. A write with this error may still have been applied. */
 export const isFull = (reason: string): boolean => reason.includes('database space exceeded')
 
-/** Whether etcd, or the client before it sent anything, has refused it for good: another try would end the same way. */
+/** Returns true if etcd or the client rejected the request, and a retry would fail too. */
 function isRefusal(error: unknown): boolean {
   return [
     client.GRPCInvalidArgumentError,
@@ -205,7 +205,7 @@ function isRefusal(error: unknown): boolean {
   ].some(kind => error instanceof kind)
 }
 
-/** Whether it never was on its way, or the server turned it away unread. The client says that in its text only. */
+/** Returns true if the request was never sent, or was rejected unread. Only the error's text shows this. */
 function isUnsent(error: unknown): boolean {
   const texts = [
     'No connection established',

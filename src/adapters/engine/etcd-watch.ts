@@ -1,35 +1,34 @@
 /**
- * Watching keys in etcd without a gap.
+ * Watches keys in etcd without missing their latest change.
  *
- * Every few seconds, and whenever the stream of events broke, the keys are read, linearizable, and what is new is told;
- * the stream goes on from the revision of that read. So nothing rests on what a stream cannot promise: that its server
- * is still in touch with the others, that it still has the events since a revision, or that a silent connection is
- * alive.
+ * Every few seconds, and whenever the event stream breaks, a linearizable read fetches the keys. The stream continues
+ * from the revision of that read. A stream alone is not enough: its server may be partitioned, its events may be
+ * compacted, and a silent connection may be dead.
  */
 import type { EngineEntry } from '../../store/engine-adapter'
 import type { EtcdCluster, EtcdWatchResponse } from './etcd-cluster'
 
-/** Keys as they were at a revision of the whole store. */
+/** The keys at one revision of the cluster. */
 export interface EtcdState {
   readonly revision: number
   readonly entries: readonly EngineEntry[]
 }
 
-/** Reads the keys; undefined when that cannot be done now. */
+/** Reads the keys. Resolves to undefined if that fails. */
 export type ReadState = () => Promise<EtcdState | undefined>
 
-/** How long a stream is trusted, and how long it is waited after a failure. */
+/** The interval between reads while the stream is open, and the delay after a failure. */
 const trustedMs = 5000
 const failureMs = 50
 
-/** Calls `changed` with each new state. Resolves when it listens, or could not at first. */
+/** Calls `changed` with each new entry. Resolves after the first attempt to subscribe, even if that failed. */
 export async function watchEtcd(
   cluster: EtcdCluster,
   keys: readonly string[],
   read: ReadState,
   changed: (entry: EngineEntry) => void,
 ): Promise<() => void> {
-  /** Of each key the revision up to which it is known, and the entry that was told last. */
+  /** For each key: the cluster revision up to which it is known, and its last reported revision. */
   const known = new Map<string, { readonly upTo: number; readonly revision: string }>()
   /** The revision of the last read. */
   let seen = 0
@@ -37,7 +36,7 @@ export async function watchEtcd(
   let wake = () => {}
   let stream: { readonly isOpen: () => boolean; readonly cancel: () => void } | undefined
 
-  /** Whether it was news. */
+  /** Reports an entry and returns true, unless it is already known. */
   function tell(entry: EngineEntry, upTo: number): boolean {
     const before = known.get(entry.key)
     if (isOver || cluster.isClosed() || (before !== undefined && upTo <= before.upTo)) return false
@@ -63,12 +62,12 @@ export async function watchEtcd(
       stream?.cancel()
       return
     }
-    // A cluster that was restored counts from where its backup was made.
+    // After a restore from a backup, revisions go backwards.
     if (state.revision < seen) for (const [key, { revision }] of known) known.set(key, { upTo: 0, revision })
     seen = state.revision
     const isBehind = state.entries.map(entry => tell(entry, state.revision)).includes(true)
     if (stream?.isOpen() && !isBehind) return
-    // Also one that only was late: another server may be faster.
+    // An open stream that lags is replaced too, since another server may be faster.
     if (stream?.isOpen()) cluster.turn()
     stream?.cancel()
     stream = await openStream(cluster, keys, state.revision + 1, { hear, ended: () => wake() })
@@ -80,7 +79,7 @@ export async function watchEtcd(
         wake = resolve
         void cluster.pause(stream?.isOpen() ? trustedMs : failureMs).then(resolve)
       })
-      // One that broke at once must not be opened again at once.
+      // Avoids a busy loop when streams break immediately.
       if (!stream?.isOpen()) await cluster.pause(failureMs)
       await look()
     }
@@ -103,7 +102,7 @@ interface StreamListener {
   readonly ended: () => void
 }
 
-/** The events of the keys from a revision on, as long as it lasts. */
+/** Subscribes to the events of the keys, starting at the revision `from`. */
 async function openStream(cluster: EtcdCluster, keys: readonly string[], from: number, listener: StreamListener) {
   let isOpen = true
   const end = () => {
@@ -116,7 +115,7 @@ async function openStream(cluster: EtcdCluster, keys: readonly string[], from: n
     stream.on('error', end)
     stream.on('end', end)
     stream.on('data', response => {
-      // It has no events as old as that any more, or is closing.
+      // The server has compacted that revision, or is shutting down.
       if (response.canceled) end()
       else if (isOpen) listener.hear(response)
     })

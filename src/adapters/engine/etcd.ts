@@ -1,9 +1,9 @@
 /**
- * Strong data in etcd: the package etcd3, and a cluster that agrees on each write by Raft.
+ * Strong data in etcd, through the package etcd3.
  *
- * Reads are linearizable, a compare-and-set may concern several keys, and what was acknowledged has been synced to the
- * disks of a majority. A revision is the `mod_revision` of a key, 0 where there is none. Left out: leases, since
- * nothing that strong data need goes by itself.
+ * Reads are linearizable, a compare-and-set may cover several keys, and Raft syncs each acknowledged write to the disks
+ * of a majority. A revision is the key's `mod_revision`, or 0 for a missing key. Leases are not used, since strong data
+ * never expires.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineEntry, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
@@ -12,10 +12,10 @@ import { type EtcdState, watchEtcd } from './etcd-watch'
 
 export type { EtcdOptions } from './etcd-cluster'
 
-/** etcd takes requests of 1.5 MiB unless it is told otherwise. */
+/** By default, etcd accepts requests of up to 1.5 MiB. */
 const valueBytesMax = 1024 * 1024
 
-/** After a full etcd refused a write, for `fullMs` no write is sent that has less than `fullWriteMs` left. */
+/** For `fullMs` after a quota error, writes with less than `fullWriteMs` left fail without being sent. */
 const [fullMs, fullWriteMs] = [2000, 500]
 
 /** How long a watch waits for one read. */
@@ -75,7 +75,7 @@ export function etcd(options: EtcdOptions): StrongEngine {
 
 const keyOf = (key: string): Buffer => Buffer.from(key)
 
-/** All at one revision. Without a condition, etcd carries out what stands under `success`. */
+/** Reads all keys at one revision. A transaction without a condition runs its `success` branch. */
 const readsOf = (keys: readonly string[]) => ({ success: keys.map(key => ({ request_range: { key: keyOf(key) } })) })
 
 function stateOf(keys: readonly string[], { header, responses }: EtcdResponse): EtcdState {
@@ -108,7 +108,7 @@ async function compareAndSet(
   const endMs = performance.now() + deadlineMs
   const outcome = await cluster.write((server, call) => server.kv.txn(request, call), { deadlineMs })
   // etcd applies a write that crosses the quota, and then reports the same error as for one that it refuses. Only the
-  // key can tell.
+  // key's revision shows which case it was.
   const put = writes.find(({ value }) => value !== undefined)
   if (outcome.kind === 'unknown' && isFull(outcome.reason) && put !== undefined) {
     // Not a transaction: a full etcd 3.4 refuses those even if they only read.

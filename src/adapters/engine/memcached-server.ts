@@ -1,23 +1,22 @@
 /**
- * One memcached server, through the package memjs, of which only what is safe is used.
+ * A client for one memcached server, built on a small part of the package memjs.
  *
- * memjs mixes up answers when a connection broke in the middle of one, and forgets who waits when a server goes away.
- * So a client that has failed once is thrown away, and whoever calls has a deadline of its own. It has no
- * compare-and-set either, but lets one write the request.
+ * memjs mixes up responses after a connection breaks in the middle of one, and drops pending callbacks when a server
+ * stops. So a client is discarded after its first failure, and callers set their own timeout. memjs also lacks
+ * compare-and-set, so this file builds that request itself.
  */
 import { Client, Server, Utils } from 'memjs'
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 
-/** Where a server is, and as whom it is asked. */
 export interface MemcachedServerOptions {
-  /** As `127.0.0.1:11211`. */
+  /** For example `127.0.0.1:11211`. */
   readonly address: string
   readonly username?: string | undefined
   readonly password?: string | undefined
 }
 
-/** A value with the version that a compare-and-set names. */
+/** A value and its CAS token. */
 export interface MemcachedEntry {
   readonly value: Uint8Array
   readonly version: Buffer
@@ -31,7 +30,7 @@ export interface MemcachedServer {
    * dropped.
    */
   readonly store: (key: string, value: Uint8Array, expireS: number, before?: MemcachedEntry) => Promise<boolean>
-  /** Ends the connection; who waits is refused, if memjs has not forgotten it. The next call makes another. */
+  /** Closes the connection and rejects the pending calls that memjs still tracks. The next call reconnects. */
   readonly drop: () => void
 }
 
@@ -110,7 +109,7 @@ export function memcachedServer({ address, username, password }: MemcachedServer
       return header.status !== missing && header.status !== exists
     },
     drop() {
-      // To close it would wait for the server to end the connection, too, and one that hangs does not.
+      // `close` would wait for the server to close its end, which a hung server never does.
       for (const server of client?.servers ?? []) server.error(new Error('The connection was closed.'))
       client = undefined
     },

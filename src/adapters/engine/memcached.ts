@@ -1,8 +1,8 @@
 /**
  * Weak data in memcached, through the package memjs.
  *
- * Values are in memory alone and may go at any time: by their age, for want of room, or with their server. Left out:
- * `listen`, since memcached tells nobody of changes; a store asks it now and then.
+ * A value can vanish at any time through expiry, eviction or a restart. memcached has no notifications, so this engine
+ * has no `listen` and stores poll it.
  */
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
@@ -21,11 +21,11 @@ export interface MemcachedOptions {
   readonly password?: string
 }
 
-/** memcached takes 1 MiB for a value with its key and its own notes. */
+/** memcached's limit of 1 MiB includes the key and metadata. */
 const valueBytesMax = 1_000_000
-/** Longer times are taken for a date. */
+/** memcached reads a longer expiry as a Unix timestamp. */
 const expireSMax = 30 * 24 * 3600
-/** How long a server that did not answer is left alone. */
+/** How long a server is skipped after a failure. */
 const restMs = 200
 
 // Cost: a get is one round trip. An update is a compare-and-set of two, plus two for each conflict.
@@ -58,7 +58,7 @@ export function memcached({ servers: addresses, username, password }: MemcachedO
   )
   const { within, isClosed, close } = answers()
 
-  /** What the server of the key says; undefined when it does not, which costs the next ones no time. */
+  /** Calls the key's server. After a failure, this and the next calls resolve to undefined without waiting. */
   async function ask<T>(
     key: string,
     ms: number,
@@ -81,7 +81,7 @@ export function memcached({ servers: addresses, username, password }: MemcachedO
     valueBytesMax,
     get: async (key, { deadlineMs }) => (await ask(key, deadlineMs, server => server.get(key)))?.value,
     async update(key, change, expireMs, { deadlineMs }) {
-      // Its clock ticks once a second.
+      // memcached's clock ticks once a second, so a value could expire up to a second early.
       const expireS = Math.min(Math.ceil(expireMs / 1000) + 1, expireSMax)
       const endMs = performance.now() + deadlineMs
       await ask(key, deadlineMs, async server => {

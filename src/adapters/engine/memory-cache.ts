@@ -1,6 +1,4 @@
-/**
- * Values that go by themselves: the cache part of the engine in memory.
- */
+/** The in-memory cache engine. */
 import type { CacheEngine } from '../../store/engine-adapter'
 import { type Net, wayOver } from './memory-connection'
 
@@ -9,7 +7,7 @@ interface Slot {
   readonly untilMs: number
 }
 
-/** What all clients share. */
+/** The expiring values that all cache clients share. */
 export interface CacheServer {
   readonly slots: Map<string, Slot>
   readonly listeners: Set<(key: string, value: Uint8Array) => void>
@@ -17,7 +15,6 @@ export interface CacheServer {
 
 const valueBytesMax = 1024 * 1024
 
-/** A client. */
 export function cacheClient({ slots, listeners }: CacheServer, net: Net, label: string): CacheEngine {
   const way = wayOver(net)
   const ends = new Set<() => void>()

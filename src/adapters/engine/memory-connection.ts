@@ -1,39 +1,38 @@
 /**
- * The way between a client and the server that is only played: requests and answers take their time, and can be lost.
+ * The simulated connection between a client and the in-memory server.
  *
- * So a test meets all that a network does: nobody is there, the connection breaks before the request arrived or after,
- * the answer never comes.
+ * It reproduces the faults of a real network: latency, an unreachable server, a break before or after the request
+ * arrives, and a lost response.
  */
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome, EngineUnknown } from '../../store/engine-adapter'
 
-/** How the network is. `stalled`: requests arrive, answers do not. */
+/** While the network is `stalled`, requests arrive but responses do not. */
 export type WayState = 'whole' | 'cut' | 'stalled'
 
 /** The network that all clients share. */
 export interface Net {
   state: WayState
   delayMs: number
-  /** Are called when the network has become another. */
+  /** Listeners for changes of `state`. */
   readonly changed: Set<() => void>
 }
 
-/** One client's way to the server. */
+/** One client's connection to the server. */
 export interface Way {
-  /** Carries out something that has no effect: answered, or `failed`. */
+  /** Runs a request without side effects, so the outcome is never `unknown`. */
   readonly read: <T>(run: () => T, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
-  /** Carries out something that has an effect. */
+  /** Runs a request with side effects. */
   readonly write: <T>(run: () => T, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   readonly isOpen: () => boolean
   readonly close: () => void
 }
 
-/** Makes the way of a new client. */
 export function wayOver(net: Net): Way {
   let isClosed = false
   const closing = new Set<() => void>()
 
-  /** Waits half a way; false when the connection broke meanwhile. */
+  /** Waits half a round trip. Resolves to false if the connection broke meanwhile. */
   async function pass(): Promise<boolean> {
     if (net.delayMs === 0) await Promise.resolve()
     else await new Promise<void>(resolve => void setTimeout(resolve, net.delayMs / 2))

@@ -1,13 +1,11 @@
-/**
- * Streams of messages in memory, with snapshots: the relay part of the engine in memory.
- */
+/** The in-memory relay engine: message streams with snapshots. */
 import { failed } from '../../core/base/outcome'
 import type { RelayEngine, RelayListener, RelaySnapshot } from '../../store/engine-adapter'
 import { type Net, wayOver } from './memory-connection'
 
 /** One stream. Positions are numbers from 1. */
 interface Stream {
-  /** How often it was lost: a position of an earlier time means nothing. */
+  /** Counts the simulated data losses. Positions from before a loss are invalid. */
   era: number
   messages: readonly Uint8Array[]
   /** How many messages were dropped from the beginning. */
@@ -16,12 +14,11 @@ interface Stream {
   readonly followers: Set<() => void>
 }
 
-/** What all clients share. */
+/** The streams that all relay clients share, by name. */
 export type RelayServer = Map<string, Stream>
 
 const messageBytesMax = 1024 * 1024
 
-/** A client. */
 export function relayClient(server: RelayServer, net: Net, label: string): RelayEngine {
   const way = wayOver(net)
   const ends = new Set<() => void>()
@@ -89,7 +86,7 @@ function append(stream: Stream, message: Uint8Array): string {
   return `${stream.dropped + stream.messages.length}`
 }
 
-/** Who follows closely may be between two snapshots, so the messages since the one before stay. */
+/** Keeps the messages since the previous snapshot, because a follower may still be reading them. */
 function save(stream: Stream, snapshot: RelaySnapshot): void {
   const before = Number(stream.snapshot?.upTo ?? 0)
   if (Number(snapshot.upTo) <= before) return
@@ -98,7 +95,7 @@ function save(stream: Stream, snapshot: RelaySnapshot): void {
   stream.dropped = Math.max(stream.dropped, before)
 }
 
-/** Forgets what a stream has said. */
+/** Deletes the messages and the snapshot of a stream. */
 export function loseStream(stream: Stream): void {
   stream.era++
   stream.messages = []
@@ -107,7 +104,7 @@ export function loseStream(stream: Stream): void {
   for (const told of [...stream.followers]) told()
 }
 
-/** Gives one message after the other, while there is a way. */
+/** Delivers messages one at a time while the network is up. Returns an unsubscribe function. */
 function follow(stream: Stream, net: Net, after: number, listener: RelayListener): () => void {
   let last = after
   const { era } = stream

@@ -1,21 +1,18 @@
-/**
- * Keys and values in memory, one copy of each: the strong part of the engine in memory.
- */
+/** The in-memory strong engine. */
 import { failed } from '../../core/base/outcome'
 import type { EngineEntry, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
 import { type Net, wayOver } from './memory-connection'
 
-/** What all clients share. */
+/** The keys that all strong clients share. */
 export interface StrongServer {
   readonly entries: Map<string, EngineEntry>
   revision: number
-  /** Are called after each write. */
+  /** Listeners for writes. */
   readonly watchers: Set<() => void>
 }
 
 const valueBytesMax = 16 * 1024 * 1024
 
-/** A client. */
 export function strongClient(server: StrongServer, net: Net, label: string): StrongEngine {
   const way = wayOver(net)
   const ends = new Set<() => void>()
@@ -48,7 +45,7 @@ function entryOf({ entries }: StrongServer, key: string): EngineEntry {
   return entries.get(key) ?? { key, value: undefined, revision: '0' }
 }
 
-/** Nobody outside holds the bytes that the server has. */
+/** Copies the value, so that callers cannot modify the server's bytes. */
 function copyOf({ key, value, revision }: EngineEntry): EngineEntry {
   return { key, value: value?.slice(), revision }
 }
@@ -61,9 +58,7 @@ function swap(server: StrongServer, writes: readonly EngineWrite[]): EngineSwap 
   return { kind: 'swapped', entries: entries.map(copyOf) }
 }
 
-/**
- * Tells of each key what it is, whenever that is another than was told last. While there is no way, it is told later.
- */
+/** Reports each key whose revision changed. Changes during an outage are reported when it ends. */
 function watch(server: StrongServer, net: Net, keys: readonly string[], changed: (entry: EngineEntry) => void) {
   const told = new Map(keys.map(key => [key, entryOf(server, key).revision]))
   let isOver = false

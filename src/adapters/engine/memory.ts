@@ -53,7 +53,7 @@ export interface MemoryEngine {
   readonly lose: () => void
 }
 
-// All values and messages are in memory once, and are copied on the way in and out.
+// Values and messages are stored once, and copied on every read and write.
 /**
  * Creates an in-memory engine for tests. Its data is lost when the process ends.
  *

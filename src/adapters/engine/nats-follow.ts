@@ -1,8 +1,8 @@
 /**
- * Following a stream in NATS: who follows asks for the next numbers, several at once while there are many.
+ * Follows a NATS stream by fetching the next sequence numbers, in batches while there is a backlog.
  *
- * So no state at the servers is lost with one of them, nothing piles up here, and a number that is missing shows that
- * messages were dropped.
+ * Unlike a JetStream consumer, this keeps no state that a server could lose and needs no buffer. A missing number shows
+ * that messages were dropped.
  */
 import { ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayListener } from '../../store/engine-adapter'
@@ -19,15 +19,15 @@ import {
 } from './nats-stream'
 import { again } from './polling'
 
-/** How many messages are asked for at once at most, and about how many bytes. */
+/** The limits of a batch: its messages, and roughly its bytes. */
 const [atOnceMax, atOnceBytes] = [16, 1024 * 1024]
-/** How often it is looked for messages when none are told of, and how long an answer may take. */
+/** The polling interval without notifications, and the timeout of a request. */
 const lookMs = 1000
 const answerMs = 3000
-/** Of how many looks in vain one asks whether the stream is still the one that it was. */
+/** Every so many polls, the follower checks that the stream was not lost or recreated. */
 const doubtEvery = 10
 
-/** Gives the listener what comes after a position, until it is ended or there is a gap. */
+/** Delivers the messages after a position until there is a gap. Returns an unsubscribe function. */
 export function followStream(
   link: NatsLink,
   place: StreamPlace,
@@ -37,7 +37,7 @@ export function followStream(
   let at: StreamPosition | undefined
   let [isOver, atOnce, inVain] = [false, 1, 0]
   let wasConnected: boolean | undefined
-  /** Since which break of the connection it is known to be the same stream. */
+  /** The number of disconnects when the stream was last verified. */
   let sureSince = link.breaks()
 
   function end(): void {
@@ -58,7 +58,7 @@ export function followStream(
     else listener.connected(isConnected, reason)
   }
 
-  /** The place where it stands, found when it is first asked. */
+  /** Returns the current position. The first call looks it up. */
   async function found(left: ReturnType<typeof timeLeft>) {
     if (at !== undefined) return ok(at)
     const made = await place.made.ensure(left())
@@ -92,7 +92,7 @@ export function followStream(
       atOnce = 1
       return false
     }
-    // A server that was away may have come back with another stream, so these may not be the next ones.
+    // After a reconnect the stream may be a new one, so these may not be the next messages.
     if (sureSince !== link.breaks()) {
       await doubt()
       return !isOver && sureSince === link.breaks()
@@ -113,7 +113,7 @@ export function followStream(
     return next.value.length > 0
   }
 
-  /** Servers that died together may have lost messages, or the whole stream. */
+  /** Reports a gap if messages or the whole stream were lost, as when all servers crash together. */
   async function doubt(): Promise<void> {
     const [now, breaks] = [at, link.breaks()]
     if (now === undefined || isOver || !link.isConnected()) return

@@ -55,47 +55,41 @@ export type StreamFound = StreamInfo
 
 type Ask<T> = (client: NatsClient, ms: number) => Promise<T>
 
-/** The cluster as an engine sees it. */
+/** A connection to the cluster. */
 export interface NatsLink {
   readonly name: string
-  /** On how many servers what is made here is kept. */
+  /** The replica count for new streams. */
   readonly replicas: number
   /** Returns the largest payload without its headers. It may shrink once the server is known. */
   readonly bytesMax: () => number
-  /**
-   * Asks something without an effect, or whose effect does no harm twice, again if there is no answer after
-   * `patienceMs`.
-   */
+  /** Sends an idempotent request, and retries if there is no response after `patienceMs`. */
   readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline, patienceMs?: number) => Promise<Ok<T> | Failed>
   /**
-   * Asks something that has an effect: again only what nobody has heard. `isSingle` says that the stream has one
+   * Sends a request with side effects. Retries only if no server received it. `isSingle` means that the stream has one
    * replica.
    */
   readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline, isSingle: boolean) => Promise<EngineOutcome<T>>
-  /** Calls `heard` when somebody has told something, which may be lost, and when the connection broke or is back. */
+  /** Calls the listener on each notification, disconnect and reconnect. Notifications can be lost. */
   readonly listen: (subject: string, heard: () => void) => () => void
   readonly tell: (subject: string) => void
   readonly isConnected: () => boolean
-  /** How often a connection broke: a server that was away may have come back with less. */
+  /** Counts the disconnects. After each, the server may have restarted and lost data. */
   readonly breaks: () => number
   readonly isClosed: () => boolean
   readonly close: () => Promise<void>
 }
 
-/** How long is waited before something is asked again; an election takes longer. */
+/** The delay before a retry. A leader election takes longer. */
 const pauseMs = 50
-/**
- * How long the first answer is awaited, then twice as long each time: while a stream has no leader, nobody answers at
- * all.
- */
+/** The timeout of the first attempt. It doubles with each retry, since a stream without a leader does not respond. */
 const firstMs = 250
-/** A connection is given up when so many pings in a row were not answered. */
+/** A connection is closed after `pingsMax` unanswered pings in a row. */
 const [pingMs, pingsMax] = [2000, 2]
 
 /** Leaves room for headers, which count too. The minimum keeps room for content in the parts of a long message. */
 const payloadOf = (limit: number): number => Math.max(limit - 1024, 768)
 
-/** Connects when it is first asked, and again for ever. */
+/** Connects on the first request, and reconnects without limit. */
 export function natsLink(options: NatsOptions): NatsLink {
   // The message shows no argument, because it may hold a password.
   invariant(Array.isArray(options?.servers), 'argument', () => {
@@ -117,7 +111,7 @@ export function natsLink(options: NatsOptions): NatsLink {
   async function open(): Promise<NatsClient> {
     const made = await connect({
       ...{ reconnectTimeWait: 100, reconnectJitter: 100, pingInterval: pingMs, maxPingOut: pingsMax, timeout: 2000 },
-      // Else it gives up for ever when it is refused twice, as while a user is changed.
+      // Otherwise the client stops reconnecting after two authentication errors, as while a user is being changed.
       ignoreAuthErrorAbort: true,
       ...connection,
       ...{ servers: [...servers], reconnect: true, maxReconnectAttempts: -1, noEcho: false },
@@ -130,7 +124,7 @@ export function natsLink(options: NatsOptions): NatsLink {
     isConnected = true
     isOpen(made)
     void follow(made)
-    // Each question has its own deadline, see `within`.
+    // `within` gives each request its own deadline.
     const options = { timeout: 60_000, checkAPI: false }
     return { connection: made, jetstream: jetstream(made, options), manager: await jetstreamManager(made, options) }
   }
@@ -145,7 +139,7 @@ export function natsLink(options: NatsOptions): NatsLink {
     }
   }
 
-  /** Where there is a connection. */
+  /** Resolves to the client, or rejects while it is disconnected. */
   async function connected(ms: number): Promise<NatsClient> {
     client ??= open().catch(error => {
       client = undefined
@@ -224,15 +218,15 @@ export function natsLink(options: NatsOptions): NatsLink {
     async close() {
       if (isClosed()) return
       close()
-      // Who still waits for something ends.
+      // Wakes the watchers, so that they notice the close and stop.
       for (const heard of [...listeners]) heard()
-      // One that is only being made is closed when it is there.
+      // `open` closes a connection that is still being established.
       await current?.close()
     },
   }
 }
 
-/** Returns true if a retry would end the same way: the client did not send it, or the server refused it. */
+/** Returns true if a retry would fail too: the client did not send the request, or the server refused it. */
 function isRefusal(error: unknown): boolean {
   if (error instanceof JetStreamApiError)
     return error.status < 500 || /^maximum (bytes|messages).* exceeded|message too? large/.test(error.message)
@@ -245,14 +239,14 @@ function isRefusal(error: unknown): boolean {
 /** Returns true if the server (10023) or the account (10002) has no space left. */
 const isFull = (error: unknown): boolean => error instanceof JetStreamApiError && [10023, 10002].includes(error.code)
 
-/** Nobody was there to hear it, as while a leader is elected. */
+/** Returns true if the request had no responder, as during a leader election. */
 const isUnheard = (error: unknown): boolean => error instanceof Error && error.name === 'JetStreamNotEnabled'
 
-/** Makes one stream, if there is none of its name. */
+/** A stream that is created on demand. */
 export interface StreamMaker {
-  /** Asks until it is there, and then not again before the connection breaks. */
+  /** Finds or creates the stream. The result is cached until the connection breaks. */
   readonly ensure: (deadline: EngineDeadline) => Promise<Ok<StreamFound> | Failed>
-  /** It is not there any more. */
+  /** Makes the next `ensure` look the stream up again. */
   readonly forget: () => void
   /** Returns the largest payload that both the server and the stream take. */
   readonly bytesMax: () => number
@@ -265,7 +259,7 @@ export function streamOf(
   config: Partial<StreamConfig> & { readonly name: string },
 ): StreamMaker {
   let done: Ok<StreamFound> | undefined
-  /** The count of breaks when it was found; undefined if it must be looked up again. */
+  /** The number of disconnects when the stream was found; undefined if it must be looked up again. */
   let doneAt: number | undefined
   const add = async ({ manager }: NatsClient): Promise<StreamFound> => {
     const find = () =>
@@ -273,7 +267,7 @@ export function streamOf(
         if (error instanceof JetStreamApiError && error.status === 404) return undefined
         throw error
       })
-    // Of two clients that create a stream at once, one may be told that its subjects are taken.
+    // If two clients create a stream at once, one may get the error that its subjects are taken.
     const create = () =>
       manager.streams
         .add({ ...config, num_replicas: replicas })
@@ -297,24 +291,25 @@ export function streamOf(
     },
     async write(ask, deadline) {
       const outcome = await write(ask, deadline, done?.value.config.num_replicas === 1)
-      // Its `max_msg_size` was lowered.
+      // The stream's `max_msg_size` was lowered.
       if (outcome.kind === 'failed' && /exceeds maximum|too? large/.test(outcome.reason)) doneAt = undefined
       return outcome
     },
   }
 }
 
-/** What is left of a time that has begun. */
 export function timeLeft({ deadlineMs }: EngineDeadline): () => EngineDeadline {
   const endMs = performance.now() + deadlineMs
   return () => ({ deadlineMs: endMs - performance.now() })
 }
 
-/** The last message of a subject, as the server that leads the stream has it. */
+/** Fetches the last message of a subject from the stream's leader. */
 export const lastOf = ({ manager }: NatsClient, stream: string, subject: string): Promise<StoredMsg | null> =>
   manager.streams.getMessage(stream, { last_by_subj: subject })
 
-/** The first message from a place on; the type of the client does not know that the leader can be asked for it, too. */
+/**
+ * Fetches the first message of a subject at or after `seq`. The leader supports this, but the client's types omit it.
+ */
 export const nextOf = (
   { manager }: NatsClient,
   stream: string,
@@ -322,7 +317,6 @@ export const nextOf = (
   seq: number,
 ): Promise<StoredMsg | null> => manager.streams.getMessage(stream, { seq, next_by_subj: subject } as MsgRequest)
 
-/** Headers of a message. */
 export function writeHeaders(values: Readonly<Record<string, string>>): MsgHdrs {
   const written = headers()
   for (const [name, value] of Object.entries(values)) written.set(name, value)

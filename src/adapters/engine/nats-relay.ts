@@ -1,6 +1,4 @@
-/**
- * Streams of messages in NATS JetStream: the relay engine. How a stream is followed stands in `nats-follow.ts`.
- */
+/** The relay engine on NATS JetStream. */
 import { failed, ok } from '../../core/base/outcome'
 import type {
   EngineDeadline,
@@ -14,7 +12,6 @@ import { type NatsClient, type NatsLink, timeLeft } from './nats-link'
 import { snapshotsOver } from './nats-snapshot'
 import { birthOf, infoOf, isWhole, positionIn, positionText, type StreamPlace, streamPlace } from './nats-stream'
 
-/** The relay of a connection. */
 export function relayOver(link: NatsLink, label: string): RelayEngine {
   const places = new Map<string, StreamPlace>()
   function placeOf(name: string): StreamPlace {

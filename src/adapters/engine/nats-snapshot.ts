@@ -1,9 +1,10 @@
 /**
- * Snapshots of streams in NATS: in parts, since they may be larger than a message, and a head that names them.
+ * Stores the snapshots of streams in NATS. A snapshot may exceed the message size, so it is split into parts, which a
+ * head record lists.
  *
- * The head is written last, and only over the one that was read before, so of two who save at once the second sees the
- * first. It names the snapshot before, too, whose parts stay as long as the messages since then: when servers that died
- * together have lost the end of their streams, that one is loaded.
+ * The head is written last, by compare-and-set, so the second of two concurrent savers sees the first. It also lists
+ * the previous snapshot, whose parts and later messages are kept. That one is the fallback if all servers crash
+ * together and lose their latest writes.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineDeadline, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
@@ -14,9 +15,9 @@ import { strongOver } from './nats-strong'
 interface Saved {
   readonly upTo: string
   readonly parts: number
-  /** Names the parts. */
+  /** Identifies the parts in their subjects. */
   readonly id: string
-  /** The number of the first part, 0 when there is none. */
+  /** The sequence number of the first part, or 0 if there is none. */
   readonly first: number
 }
 
@@ -26,16 +27,15 @@ interface Head extends Saved {
 
 /** The messages of a stream. */
 interface Messages {
-  /** Removes those up to a position. */
+  /** Removes the messages up to a position. */
   readonly drop: (client: NatsClient, stream: string, upTo: string) => Promise<unknown>
-  /** Whether none was removed. */
+  /** Resolves to true if no message was removed. */
   readonly isWhole: (client: NatsClient, stream: string) => Promise<boolean>
 }
 
 /** How long one part may take before it is requested again. */
 const partMs = 4000
 
-/** Keeps and loads the snapshots of streams. */
 export function snapshotsOver(
   link: NatsLink,
   label: string,
@@ -100,12 +100,12 @@ export function snapshotsOver(
       const written = await heads.compareAndSet([write], left())
       if (written.kind !== 'ok') return written
       if (written.value.kind === 'changed') continue
-      // What cannot be removed now goes with the next snapshot.
+      // If this cleanup fails, the next snapshot catches up on it.
       await link.read(async client => {
         if (head !== undefined) await drop(client, stream, head.upTo)
-        // A stream that has lost its end gives numbers a second time, so the new parts may be before the old ones.
+        // A stream that lost its tail reuses sequence numbers, so the new parts may precede the old ones.
         const keptFrom = Math.min(first, before?.first ?? first)
-        // Before the first number is nothing; a server that is asked for that removes all.
+        // NATS treats a purge up to sequence 1 as a purge of everything.
         if (keptFrom > 1)
           await client.manager.streams.purge(partsStream, { filter: `${partsOf(stream)}.>`, seq: keptFrom })
       }, left())
@@ -113,7 +113,9 @@ export function snapshotsOver(
     }
   }
 
-  /** Before there is a second one no messages are dropped. */
+  /**
+   * A missing snapshot is harmless while the stream is complete. Messages are dropped only from the second snapshot on.
+   */
   async function withoutSnapshot(stream: string, deadline: EngineDeadline) {
     const whole = await link.read(client => isWhole(client, stream), deadline)
     if (whole.kind !== 'ok') return whole
@@ -123,7 +125,7 @@ export function snapshotsOver(
   return {
     async saveSnapshot(stream, snapshot, deadline) {
       const left = timeLeft(deadline)
-      // The stream of parts may be gone, or have another limit.
+      // The stream of parts may have been deleted, or its size limit changed.
       forget()
       const prepared = await ensure(left())
       return prepared.kind === 'ok' ? save(stream, snapshot, left) : prepared
@@ -135,7 +137,7 @@ export function snapshotsOver(
         if (found.kind !== 'ok') return found
         const { head } = found.value
         if (head === undefined) return withoutSnapshot(stream, left())
-        // Not replaced by another since: it is lost.
+        // If parts were missing and the head is unchanged, they were lost rather than replaced.
         const isLost = head.id === missing
         const wanted = isLost ? head.before : head
         if (wanted === undefined) return withoutSnapshot(stream, left())

@@ -1,38 +1,37 @@
 /**
- * A stream of messages in NATS JetStream: its names there, places in it, and how messages are asked for.
+ * The names, positions and messages of a relay stream in NATS.
  *
- * It has a JetStream stream of its own, so that places are numbers without gaps. A place names the birth of the stream,
- * too: NATS can lose a stream, and numbers begin anew in the one that is made in its place.
+ * Each relay stream has its own JetStream stream, so its sequence numbers have no gaps. A position includes the
+ * stream's creation time, because NATS can lose a stream, and its replacement counts from 1 again.
  */
 import { createHash } from 'node:crypto'
 import type { EnginePosition } from '../../store/engine-adapter'
 import { type NatsClient, type NatsLink, nextOf, type StreamFound, type StreamMaker, streamOf } from './nats-link'
 
-/** Where it is at the servers. */
+/** The names of a stream on the servers. */
 export interface StreamPlace {
   readonly stream: string
   readonly subject: string
-  /** Where it is told that there is a new message. */
+  /** The subject for notifications of new messages. */
   readonly news: string
   readonly made: StreamMaker
 }
 
-/** A place in it. */
+/** A sequence number in the stream that was created at the time `born`. */
 export interface StreamPosition {
   readonly born: number
   readonly seq: number
-  /** When the message there was stored, if it was read here: another one may take its place. */
+  /** The message's timestamp, if this client read it. After a data loss, another message may get the same number. */
   readonly storedMs?: number
 }
 
-/** A message with its number. */
 export interface Numbered {
   readonly seq: number
   readonly storedMs: number
   readonly data: Uint8Array
 }
 
-/** Names of streams are short, and folders at the servers; so they have a hash of ours. */
+/** NATS uses stream names as folder names and limits their length, so the name is hashed. */
 export function streamPlace(link: NatsLink, name: string): StreamPlace {
   const token = createHash('sha256').update(name).digest('base64url')
   const [stream, subject] = [`${link.name}-stream-${token}`, `${link.name}.stream.${token}`]
@@ -47,7 +46,7 @@ export function positionIn(text: EnginePosition): StreamPosition {
   return { born: born ?? 0, seq: seq ?? 0 }
 }
 
-/** Whether a position is after another; in a younger stream all are. */
+/** Orders positions. All positions of a newer stream come after those of an older one. */
 export function isAfter(text: EnginePosition, other: EnginePosition): boolean {
   const [a, b] = [positionIn(text), positionIn(other)]
   return a.born === b.born ? a.seq > b.seq : a.born > b.born
@@ -56,8 +55,7 @@ export function isAfter(text: EnginePosition, other: EnginePosition): boolean {
 export const birthOf = ({ created }: StreamFound): number => Date.parse(created)
 
 /**
- * Where to go on after a position: what the stream has lost of its end comes anew, and so does all of a stream that was
- * made anew.
+ * Returns the position to resume from. It moves back if the stream lost its tail, and to the start if it was recreated.
  */
 export function placeAfter(after: EnginePosition | undefined, found: StreamFound): StreamPosition {
   const born = birthOf(found)
@@ -71,7 +69,7 @@ export const infoOf = ({ manager }: NatsClient, { stream }: StreamPlace): Promis
     throw error
   })
 
-/** Whether nothing was dropped from its beginning. */
+/** Resolves to true if no message was dropped from the start. */
 export async function isWhole(client: NatsClient, place: StreamPlace): Promise<boolean> {
   const found = await infoOf(client, place)
   return found === undefined || found.state.first_seq <= 1
@@ -81,7 +79,7 @@ export async function isWhole(client: NatsClient, place: StreamPlace): Promise<b
 export const isUnused = async ({ manager }: NatsClient, { stream }: StreamPlace): Promise<boolean> =>
   (await manager.streams.info(stream)).state.last_seq === 0
 
-/** Whether the stream is not there any more as it was at a position. */
+/** Resolves to true if the stream was deleted or recreated, or lost the message at a position. */
 export async function isLost(client: NatsClient, place: StreamPlace, at: StreamPosition): Promise<boolean> {
   const found = await infoOf(client, place)
   if (found === undefined || birthOf(found) !== at.born || found.state.last_seq < at.seq) return true
@@ -90,17 +88,15 @@ export async function isLost(client: NatsClient, place: StreamPlace, at: StreamP
   return there !== null && there.time.getTime() !== at.storedMs
 }
 
-/**
- * Messages from a number on without a gap between them; the first may have a higher number, if those before it were
- * dropped.
- */
+/** Fetches consecutive messages, starting at `from`. If that one was dropped, returns only the first that remains. */
 export async function messagesFrom(
   client: NatsClient,
   { stream, subject }: StreamPlace,
   from: number,
   count: number,
 ): Promise<readonly Numbered[]> {
-  // The leader alone knows what is dropped. A message never changes, so any server may be asked for the others.
+  // Only the leader knows which messages were dropped, so it serves the first. Any replica may serve the rest, since
+  // messages never change.
   const direct = (seq: number) => client.manager.direct.getMessage(stream, { seq }).catch(() => null)
   const others = Array.from({ length: count - 1 }, (_, at) => direct(from + at + 1))
   const [first, ...rest] = await Promise.all([nextOf(client, stream, subject, from), ...others])

@@ -1,6 +1,4 @@
-/**
- * Strong data in a stream of NATS JetStream, one key at a time (`nats-value.ts` says how a key is one copy).
- */
+/** The strong engine on NATS JetStream. It changes one key at a time; `nats-value.ts` makes each key linearizable. */
 import { failed, ok } from '../../core/base/outcome'
 import type {
   EngineDeadline,
@@ -15,29 +13,29 @@ import { birthOf, positionIn, positionText } from './nats-stream'
 import { appendValue, isCounting, readValue, tidyValue, type ValuePlace, type Written } from './nats-value'
 import { again } from './polling'
 
-/** How often a watch looks though it was told nothing, and how long it waits for an answer. */
+/** The polling interval of a watch without notifications, and the timeout of a request. */
 const lookMs = 5000
 const answerMs = 3000
-/** After how many writes of a key old ones are removed. */
+/** Old writes of a key are purged after this many new ones. */
 const tidyEvery = 8
 
 /**
- * What is known of one life of the stream: in another one the same numbers mean something else. So they may after the
- * connection broke, when the servers have lost what was written last.
+ * A cache for one stream and connection. Sequence numbers may be reused once the stream is recreated, or after a
+ * disconnect in which the servers lost their latest writes.
  */
 interface Life {
   readonly born: number
   readonly breaks: number
-  /** What counted last, as far as it was seen here. */
+  /** The latest winning write that this client has seen, by key. */
   readonly known: Map<string, Written>
 }
 
-/** The strong engine of a connection; `kind` keeps the keys of several apart. */
+/** `kind` separates the keys of applications from the heads of snapshots. */
 export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapshot' = 'key'): StrongEngine {
   const stream = `${link.name}-values`
   const made = streamOf(link, { name: stream, subjects: [`${link.name}.values.>`], allow_rollup_hdrs: true })
   let life: Life = { born: 0, breaks: 0, known: new Map() }
-  /** How many writes of a key were made here. */
+  /** The number of this client's writes, by key. */
   const writes = new Map<string, number>()
 
   function placeOf(key: string): ValuePlace & { readonly news: string } {
@@ -52,7 +50,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     }
   }
 
-  /** The stream as it is now; it is made where there is none. */
+  /** Creates the stream if needed, and returns the cache that is valid for it. */
   async function prepare(deadline: EngineDeadline) {
     const found = await made.ensure(deadline)
     if (found.kind !== 'ok') return found
@@ -100,7 +98,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     const now = prepared.value
     const place = placeOf(key)
     const { born, seq: replaces } = positionIn(revision)
-    // Refused without a message, where it is known here that it would not count.
+    // A write that is known to lose is not sent.
     if (revision !== absent && born !== now.born) return ok({ kind: 'changed' })
     if ((now.known.get(key)?.seq ?? 0) > replaces) return ok({ kind: 'changed' })
     const appended = await made.write((client, ms) => appendValue(client, place, { replaces, value }, ms), left())
@@ -116,7 +114,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
     learn(now, key, written)
     const count = (writes.get(key) ?? 0) + 1
     writes.set(key, count)
-    // Nobody waits for it, and when it fails the next one does its work.
+    // Runs in the background. If it fails, the next purge catches up.
     if (count % tidyEvery === 0) void link.read(client => tidyValue(client, place, written), { deadlineMs: answerMs })
     return ok({ kind: 'swapped', entries: [entryOf(key, now, written)] })
   }
@@ -171,7 +169,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
 /** The revision of a key that was never written. */
 const absent = '0'
 
-/** Nobody outside holds the bytes that are remembered here. */
+/** Copies the value, so that callers cannot modify the cached bytes. */
 function entryOf(key: string, { born }: Life, written: Written | undefined): EngineEntry {
   const revision = written === undefined ? absent : positionText({ born, seq: written.seq })
   return { key, value: written?.value?.slice(), revision }

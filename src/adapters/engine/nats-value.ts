@@ -1,20 +1,22 @@
 /**
- * One copy of a value in a stream of NATS JetStream, by nothing but the order of its messages.
+ * A linearizable register in a JetStream stream, built only on the order of its messages.
  *
- * JetStream checks the revision that a write expects before it puts the write into its order, so of several at once
- * more than one may pass, and after a change of leaders an old server may answer a read. Hence none of that is used
- * here. Each write says which one it replaces. Of those that replace the same, the first in the stream counts, and all
- * others are as if they had never been: whoever reads the stream decides alike. A read appends an empty mark first,
- * which only a majority can acknowledge, and an answer counts when it comes from a server that has this mark.
+ * JetStream's own compare-and-set checks the revision before it orders the write, so several concurrent writes can
+ * pass. A former leader may also serve a stale read. Instead:
+ *
+ * - Each write names the write that it replaces. Among writes that replace the same one, the first in the stream wins,
+ *   and all readers ignore the rest.
+ * - A read first appends an empty mark, which needs a majority. It accepts only responses from a server that has this
+ *   mark.
  */
 import { type NatsClient, nextOf, type StoredMessage, writeHeaders } from './nats-link'
 
-/** Where a value is kept. */
+/** The stream and subjects of one key. */
 export interface ValuePlace {
   readonly stream: string
-  /** Of the messages that write it. */
+  /** The subject of writes. */
   readonly value: string
-  /** Of the marks that reads leave. Only the last one is kept. */
+  /** The subject of the marks that reads leave. Only the last one is kept. */
   readonly mark: string
   readonly both: string
 }
@@ -24,14 +26,14 @@ export interface Written {
   readonly seq: number
   /** The number of the message that it replaces, 0 for none. */
   readonly replaces: number
-  /** Undefined when it deletes. */
+  /** Undefined for a deletion. */
   readonly value: Uint8Array | undefined
 }
 
 const replacesHeader = 'Meldkit-Replaces'
 const deletesHeader = 'Meldkit-Deletes'
 
-/** What counts of messages in their order: the first of those that replace the newest. */
+/** Returns the first of the writes that replace the highest sequence number. */
 function counting(messages: readonly Written[]): Written | undefined {
   let found: Written | undefined
   for (const message of messages) if (found === undefined || message.replaces > found.replaces) found = message
@@ -39,8 +41,7 @@ function counting(messages: readonly Written[]): Written | undefined {
 }
 
 /**
- * The value as it was at some moment since the call; `known` is one that counted earlier. Rejects when a server is
- * behind: ask again.
+ * Reads the value linearizably. `known` is an earlier winner. Rejects if the server lags, and the caller then retries.
  */
 export async function readValue(
   client: NatsClient,
@@ -51,9 +52,8 @@ export async function readValue(
 }
 
 /**
- * Removes what came before the write that counts.
- *
- * Only before one that is older than a mark: whoever reads stops at a mark, and what counted there must not be gone.
+ * Purges the writes before the winner, but only if the winner precedes a mark. A reader stops at a mark, and needs the
+ * write that was current there.
  */
 export async function tidyValue(client: NatsClient, place: ValuePlace, known: Written | undefined): Promise<void> {
   const mark = await leaveMark(client, place)
@@ -71,7 +71,7 @@ async function messagesSince(client: NatsClient, place: ValuePlace, known: Writt
   return known === undefined ? since : [known, ...since]
 }
 
-/** Appends a write. Gives its number, which does not mean that it counts. */
+/** Appends a write and resolves to its sequence number. The write may still lose. */
 export async function appendValue(
   { jetstream }: NatsClient,
   place: ValuePlace,
@@ -85,15 +85,15 @@ export async function appendValue(
   return (await jetstream.publish(place.value, value, { headers, timeout })).seq
 }
 
-/** Whether a write that was appended counts; undefined when it was removed since, so that nobody can say. */
+/** Resolves to true if an appended write won, or to undefined if it was purged before it could be checked. */
 export async function isCounting(
   client: NatsClient,
   place: ValuePlace,
   { seq, replaces }: Omit<Written, 'value'>,
 ): Promise<boolean | undefined> {
-  // It was made from what a stream had that is lost.
+  // The write is based on a stream that was lost.
   if (seq <= replaces) return false
-  // Nothing was written in between, not even to another key: it is the first, and nobody has to be asked.
+  // Nothing was written in between, not even to another key, so no request is needed.
   if (seq === replaces + 1) return true
   const since = await messagesUpTo(client, place, replaces + 1, seq)
   if (since.at(-1)?.seq !== seq) return undefined
@@ -101,7 +101,8 @@ export async function isCounting(
 }
 
 /**
- * The writes from a number on up to the first message that is as young as `upTo`: a server that has it has all before.
+ * Fetches the writes from `from` to the first message at or after `upTo`. A server that has that message has all
+ * earlier ones.
  */
 async function messagesUpTo(client: NatsClient, place: ValuePlace, from: number, upTo: number): Promise<Written[]> {
   const found: Written[] = []
@@ -109,7 +110,7 @@ async function messagesUpTo(client: NatsClient, place: ValuePlace, from: number,
     const next = await nextOf(client, place.stream, place.both, seq)
     if (next === null) throw new Error('The server that answered is behind the rest of the cluster.')
     const written = next.subject === place.value ? writtenIn(next) : undefined
-    // What replaces a later one was made from a stream that is lost, and would keep its place for ever.
+    // A write that replaces a later one is based on a lost stream. It is skipped, or it would beat valid writes.
     if (written !== undefined && written.replaces < written.seq) found.push(written)
     if (next.seq >= upTo) return found
     seq = next.seq + 1

@@ -1,9 +1,8 @@
 /**
- * Data in NATS JetStream: the packages of nats.js, version 3.
+ * Engines on NATS JetStream, through version 3 of nats.js.
  *
- * `natsRelay` brings eventual and causal data to others over a stream, `natsStrong` keeps strong data, one key at a
- * time. Both rest on what JetStream acknowledges, and a server acknowledges before its disk has the message: see the
- * caveats in docs/engines/nats.md.
+ * Both rely on JetStream's acknowledgements, which a server sends before the message is on its disk. See the caveats in
+ * docs/engines/nats.md.
  */
 import { publicAddress } from '../../core/base/public-address'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'

@@ -1,19 +1,17 @@
-/**
- * Standby servers as copies: read by who knows up to where it has seen the log of the primary one.
- */
+/** Reads from standbys that have replayed the primary's WAL up to a given position. */
 import type { EngineCopies, EngineDeadline } from '../../store/engine-adapter'
 import type { Asking, Statement } from './postgres-session'
 import { findAll } from './postgres-strong'
 
-/** A commit that was answered lies before the place where the next record goes. */
+/** Every acknowledged commit precedes the WAL insert position. */
 const written: Statement = { name: 'meldkit_written', text: 'SELECT pg_current_wal_insert_lsn()::text AS at' }
-/** Asked before the data are read, so that these are as new at least. */
+/** Runs before the read, so the data is at least as new as this position. */
 const replayed: Statement = {
   name: 'meldkit_replayed',
   text: `SELECT at::text, at IS NOT NULL AND at >= ALL (string_to_array($1, ' ')::pg_lsn[]) AS has
     FROM (SELECT pg_last_wal_replay_lsn() AS at) AS now`,
 }
-/** How long it is waited before the standbys are asked again, at first and at most. */
+/** The first and the longest delay between attempts. */
 const pauseMs = { least: 2, most: 50 }
 
 /** @param standbys where to read; the first that has enough is taken, beginning with another each time. */

@@ -1,8 +1,8 @@
 /**
- * Streams in tables of PostgreSQL: the relay part of the engine.
+ * The relay engine on PostgreSQL.
  *
- * Who appends holds the row of its stream until the commit, so positions become visible in their order and without
- * gaps; a sequence would not do, since it counts before the commit.
+ * An append locks its stream's row until the commit, so positions become visible in order and without gaps. A sequence
+ * would not do, since it advances before the commit.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
@@ -12,7 +12,7 @@ import type { Asking, Statement } from './postgres-session'
 import { again, type Wake } from './postgres-wake'
 
 const messageBytesMax = 8 * 1024 * 1024
-/** How long one look at a stream may take, and how much it brings. */
+/** The timeout of one poll. */
 const lookMs = 10_000
 
 const append: Statement = {
@@ -24,8 +24,8 @@ const append: Statement = {
     SELECT position::text, pg_notify('${channel}', $3)::text FROM done`,
 }
 /**
- * The next messages, 4 MiB of them or one, up to where the stream was dropped, where it ends, and what the last message
- * was that was read.
+ * Selects the next messages: about 4 MiB, and at least one. To detect gaps, it adds the stream's bounds and the digest
+ * of the message read last.
  */
 const next: Statement = {
   name: 'meldkit_next',
@@ -38,7 +38,7 @@ const next: Statement = {
       FROM (SELECT position, message FROM meldkit_message WHERE stream = $1 AND position > $2 ORDER BY position LIMIT 500) AS later
     ) AS few ON before < 4194304 ORDER BY few.position`,
 }
-/** No row when the stream ends before what the snapshot holds: then it is one of a stream that was lost. */
+/** Returns no row if the stream ends before the snapshot does, which means that the stream was lost. */
 const save: Statement = {
   name: 'meldkit_save',
   isWrite: true,
@@ -87,7 +87,6 @@ function inspectorOf({ read, check }: Asking, ignored: readonly string[]): Relay
   }
 }
 
-/** A client for eventual and causal data. */
 export function relayOver(label: string, asking: Asking, wake: Wake, ignored: readonly string[]): RelayEngine {
   const { read, write } = asking
   return {
@@ -130,13 +129,13 @@ function follow(
   listener: RelayListener,
 ): () => void {
   let last = after
-  /** The digest of the message at that position, once one was read. */
+  /** The digest of the message at `last`, once one was read. */
   let known: unknown
   let isOver = false
   let isConnected: boolean | undefined
   const goesOn = () => !isOver && isOpen()
 
-  /** Gives what is there; whether there may be more. */
+  /** Delivers one batch. Resolves to true if there may be more. */
   async function give(): Promise<boolean> {
     const outcome = await read(({ ask }) => ask(next, [bytesOfName(stream), last]), { deadlineMs: lookMs })
     if (!goesOn()) return false
@@ -147,7 +146,7 @@ function follow(
     if (outcome.kind !== 'ok') return false
     const rows = outcome.value
     const at = BigInt(last)
-    // A server that came back with less than it had gives numbers a second time, perhaps before anybody looks.
+    // A server that lost data reuses positions, perhaps between two polls.
     const isOther = known !== undefined && (rows[0]?.known ?? known) !== known
     if (isOther || at < BigInt(String(rows[0]?.dropped)) || at > BigInt(String(rows[0]?.last))) {
       end()

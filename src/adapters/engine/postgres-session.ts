@@ -1,13 +1,12 @@
 /**
- * What the engine needs of a PostgreSQL client, and what came of asking it: done, certainly not done, or nobody can
- * say.
+ * Runs work on PostgreSQL connections with a deadline, and classifies the outcome as `ok`, `failed` or `unknown`.
  *
- * Left out: where sessions come from (`postgres.ts`), and what is asked.
+ * `postgres.ts` adapts the drivers to the interfaces here.
  */
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 
-/** A prepared statement. Its name is that of its text, for ever. */
+/** A prepared statement. Changed text needs a new name, because connections cache statements by name. */
 export interface Statement {
   readonly name: string
   readonly text: string
@@ -18,29 +17,27 @@ export interface Statement {
 /** A row, by the names of its columns. */
 export type Row = Readonly<Record<string, unknown>>
 
-/** Asks one statement. */
+/** Runs one statement. */
 export type Ask = (statement: Statement, values: readonly unknown[]) => Promise<readonly Row[]>
 
-/** What a transaction sees. In one that locks rows each statement must see what was committed before it. */
+/** A transaction that locks rows needs READ COMMITTED, so that each statement sees all earlier commits. */
 export type Isolation = 'SERIALIZABLE' | 'READ COMMITTED'
 
-/** One connection, for one who asks. */
+/** A connection that one caller has checked out. */
 export interface Session {
   readonly ask: Ask
-  /**
-   * Everything that `work` asks, as one transaction, SERIALIZABLE if nothing is said; nothing of it when `work` throws.
-   */
+  /** Runs `work` in a transaction, SERIALIZABLE by default. Rolls back if `work` throws. */
   readonly together: <T>(work: (ask: Ask) => Promise<T>, isolation?: Isolation) => Promise<T>
-  /** Calls `heard` with what is notified, and `lost` when that is over. Resolves when it listens. */
+  /** Runs LISTEN. Calls the listener with each payload, and `lost` when the connection ends. */
   readonly listen: (channel: string, heard: (text: string) => void, lost: () => void) => Promise<void>
-  /** Gives it back, or ends it when nobody knows what it is doing. */
+  /** Returns the connection to the pool, or closes it if its state is unknown. */
   readonly end: (isBroken: boolean) => void
 }
 
-/** Where sessions come from. */
+/** A pool or a PGlite database. */
 export interface Database {
   readonly connect: () => Promise<Session>
-  /** Leaves it as it was. */
+  /** Removes the engine's listeners. The database stays open. */
   readonly close: () => void
 }
 
@@ -48,19 +45,16 @@ export interface Database {
 const pooled = ['26000', '42P05']
 /** PostgreSQL has rolled the work back, and a retry can succeed. */
 const retried = ['40001', '40P01', ...pooled]
-/**
- * Errors that come with a state and yet leave open what was done: connections that end, statements of unknown
- * completion.
- */
+/** These SQLSTATEs leave the outcome open: lost connections, unknown completion and internal errors. */
 const openStates = /^(08|57P|40003|58|XX)/
 /** A wrong user, password, database or schema, a missing privilege, or a standby. */
 const refusedStates = /^(28|3D|3F|42501|25006)/
-/** There is no such table, though there was one: the database came back without it. */
+/** A table is missing, as after the database was restored without it. */
 const noTable = '42P01'
 
-/** Asks a database, with deadlines. */
+/** Runs work on a database, with deadlines. */
 export interface Asking {
-  /** Does something that has an effect; again only when it was certainly rolled back. */
+  /** Runs work with side effects. Retries only after a certain rollback. */
   readonly write: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   readonly read: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
   /**
@@ -78,7 +72,7 @@ export function asking(database: Database, prepare: (session: Session) => Promis
   let prepared: Promise<void> | undefined
   const closing = new Set<() => void>()
 
-  /** Once for all, and again when it went wrong. */
+  /** Shares one `prepare` among all callers, and repeats it after a failure. */
   async function ready(session: Session): Promise<void> {
     prepared ??= prepare(session)
     try {
@@ -95,7 +89,7 @@ export function asking(database: Database, prepare: (session: Session) => Promis
     caught?: (error: unknown) => void,
   ): Promise<EngineOutcome<T>> {
     if (isClosed) return failed('The engine is closed.')
-    /** Whether something was asked that may have an effect, and what ends the session when time is over. */
+    /** `isSent`: a statement may have taken effect. `end` closes the session at the deadline. */
     const call = { isSent: false, isOver: false, end: () => {} }
     const answered = async (): Promise<EngineOutcome<T>> => {
       const session = await database.connect()
@@ -140,7 +134,7 @@ export function asking(database: Database, prepare: (session: Session) => Promis
       const closed = () => giveUp('The engine was closed.')
       const timer = setTimeout(() => giveUp(`PostgreSQL did not answer within ${deadlineMs} ms.`), deadlineMs)
       closing.add(closed)
-      // Who cannot connect has sent nothing.
+      // Without a connection, nothing was sent.
       answered().then(finish, error => {
         caught?.(error)
         finish(failed(`No connection to PostgreSQL: ${messageOf(error)}`))
@@ -182,7 +176,7 @@ function stateOf(error: unknown): string {
   return typeof code === 'string' && severity !== undefined ? code : ''
 }
 
-/** Whether an error says nothing of what has become of the statement. */
+/** Returns true if the statement may have been applied despite the error. */
 function isOpenEnded(error: unknown): boolean {
   const state = stateOf(error)
   return state === '' || openStates.test(state)

@@ -1,8 +1,8 @@
 /**
- * Keys and values in a table of PostgreSQL: the strong part of the engine.
+ * The strong engine on PostgreSQL.
  *
- * One key is changed by one statement, which waits for whoever is at the same row and then compares; several by a
- * SERIALIZABLE transaction of such statements. Both are linearizable on one primary server.
+ * One statement changes one key: it waits for the row lock, and then compares the revision. A SERIALIZABLE transaction
+ * of such statements changes several keys. Both are linearizable on a single primary.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EngineCopies, EngineEntry, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
@@ -13,10 +13,10 @@ import type { SharedUpdate, Updates } from './postgres-updates'
 import { again, type Wake } from './postgres-wake'
 
 const valueBytesMax = 32 * 1024 * 1024
-/** How long the beginning of a watch may take. */
+/** The timeout of each read of a watch. */
 const watchMs = 5_000
 
-/** A key that was never written: there is no row. */
+/** The revision of a key that has no row. */
 const never = '0'
 
 const create: Statement = {
@@ -32,10 +32,7 @@ const replace: Statement = {
     SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
 }
 
-/**
- * Waits in line for the rows, in one order for all. Keys that were never written have none, so they are compared like
- * others.
- */
+/** Locks rows in key order, to avoid deadlocks. A new key has no row to lock, so its insert can still conflict. */
 function lock(count: number): Statement {
   const places = Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
   return {
@@ -44,7 +41,7 @@ function lock(count: number): Statement {
   }
 }
 
-/** One row at least, so that a server that only follows another is found out. */
+/** Always returns a row, so that a standby is detected even if no key exists. */
 function find(count: number): Statement {
   const places = Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
   return {
@@ -53,10 +50,9 @@ function find(count: number): Statement {
   }
 }
 
-/** Thrown inside a transaction to undo it. */
+/** Thrown inside a transaction to roll it back. */
 const changed: EngineSwap = { kind: 'changed' }
 
-/** A client for strong data. */
 export function strongOver(
   label: string,
   { read, write, isOpen, close }: Asking,
@@ -90,7 +86,7 @@ export function strongOver(
         if (now.kind !== 'ok') return
         for (const entry of now.value) {
           if (isOver || !isOpen() || known.get(entry.key) === entry.revision) continue
-          // Of what was there when nobody could be asked, only what exists is told.
+          // If the first read failed, only keys that exist are reported.
           if (known.has(entry.key) || entry.revision !== never) told(entry)
           known.set(entry.key, entry.revision)
         }
@@ -113,7 +109,7 @@ export function strongOver(
   return engine
 }
 
-/** Does updates that share a transaction, each on what the one before it has left. */
+/** Applies a batch of updates in one transaction. Each sees the result of the previous one. */
 export async function updateAll(
   { together }: Session,
   keys: readonly string[],
@@ -133,12 +129,11 @@ export async function updateAll(
       if (error !== changed) throw error
       return false
     })
-    // A key that was not there when it was to be locked is there now.
     if (isDone) return
   }
 }
 
-/** The keys after one more update. */
+/** Returns the entries after one update, and records that update's outcome. */
 function updated(found: readonly EngineEntry[], each: SharedUpdate): readonly EngineEntry[] {
   if (each.isOver) return found
   try {
@@ -160,7 +155,7 @@ function updated(found: readonly EngineEntry[], each: SharedUpdate): readonly En
 
 const nextRevision = (revision: string) => String(BigInt(revision) + 1n)
 
-/** The keys as this server has them. */
+/** Reads keys. Throws on a standby, unless a `copy` is wanted. */
 export async function findAll(
   ask: Ask,
   keys: readonly string[],
@@ -181,7 +176,7 @@ function entriesOf(rows: readonly Row[], keys: readonly string[]): readonly Engi
   })
 }
 
-/** Writes one key after the other, as long as each is as it was. */
+/** Writes the keys in order, and stops at the first whose revision has changed. */
 async function swapAll(ask: Ask, writes: readonly (EngineWrite & { readonly next?: string })[]): Promise<EngineSwap> {
   const entries: EngineEntry[] = []
   for (const { key, revision, value, next = nextRevision(revision) } of writes) {
@@ -193,7 +188,7 @@ async function swapAll(ask: Ask, writes: readonly (EngineWrite & { readonly next
   return { kind: 'swapped', entries }
 }
 
-/** All or none. Rows are taken in one order, so that two who write the same keys do not wait for each other. */
+/** Writes all keys or none. Sorting them avoids deadlocks between transactions. */
 async function undone(
   together: <T>(work: (ask: Ask) => Promise<T>) => Promise<T>,
   writes: readonly EngineWrite[],

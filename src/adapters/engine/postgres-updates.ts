@@ -1,25 +1,25 @@
 /**
- * Updates that lock rows, of all engines of a process on one pool: those of the same keys share a transaction.
+ * Batches the updates of the same keys into one transaction, across all engines on a pool.
  *
- * Else each would hold a connection while it waits for the same lock, and the lock would be held for the round trips of
- * one after the other. Left out: the statements (`postgres-strong.ts`).
+ * Otherwise each update would hold a connection while it waits for the same row lock, and then hold the lock for its
+ * own round trips. The statements are in `postgres-strong.ts`.
  */
 import { failed } from '../../core/base/outcome'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineWrite } from '../../store/engine-adapter'
 import type { Asking, Session } from './postgres-session'
 
-/** What an update makes of the keys as they are; undefined writes nothing. */
+/** Computes an update's writes from the current entries. Returns undefined to write nothing. */
 type Make = (found: readonly EngineEntry[]) => readonly EngineWrite[] | undefined
 type Answer = EngineOutcome<readonly EngineEntry[]>
 
 /** One update in a transaction. */
 export interface SharedUpdate {
   readonly make: Make
-  /** What it is answered when the transaction is done. */
+  /** The outcome to report once the transaction commits. */
   answer: Answer
-  /** Whether it has written something that may be committed. */
+  /** True if it has writes that may be committed. */
   isSent: boolean
-  /** Nobody waits for it any more: it must not be made again. */
+  /** True once the caller has its outcome. A retry of the transaction must then skip it. */
   isOver: boolean
 }
 
@@ -28,7 +28,7 @@ interface Waiting extends SharedUpdate {
   readonly finish: (answer: Answer) => void
 }
 
-/** Does updates of these keys, one after another, in one transaction. */
+/** Applies updates of these keys in order, in one transaction. */
 type Work = (session: Session, keys: readonly string[], updates: readonly SharedUpdate[]) => Promise<void>
 
 /** Updates of one engine. */
@@ -37,7 +37,7 @@ export interface Updates {
   readonly close: () => void
 }
 
-/** So many at once: a register remembers 128 of them. */
+/** The largest batch. It stays below the 128 operations that a strong field remembers for deduplication. */
 const togetherMax = 64
 
 interface Shared {

@@ -1,22 +1,21 @@
 /**
- * When to look again: at once when PostgreSQL notifies, and now and then, since a notification may be lost with its
- * connection.
+ * Wakes watchers on a NOTIFY, and also on a timer, since notifications are lost with their connection.
  *
- * What has changed is always read from the tables, so nothing rests on notifications but speed.
+ * Changes are always read from the tables, so only latency depends on notifications.
  */
 import { channel } from './postgres-schema'
 import type { Database, Session } from './postgres-session'
 
-/** Tells those who wait for something. */
+/** The subscriptions of one engine. */
 export interface Wake {
-  /** Calls `look` when something under this name may have changed. Gives back what ends that. */
+  /** Calls the listener when a key or stream may have changed. Returns an unsubscribe function. */
   readonly on: (name: string, look: () => void) => () => void
   /** Reports the engine's own write. Without notifications, its subscribers would wait for the next poll. */
   readonly wrote: (name: string) => void
   readonly close: () => void
 }
 
-/** How long after a loss it is listened again, at first and at most. */
+/** The first and the longest delay before a reconnect. */
 const againMs = { least: 50, most: 5_000 }
 
 /** The least time between two heartbeats on the listening connection. */
@@ -83,7 +82,7 @@ function notifications(database: Database): Notifications {
   /** The session that has not answered its heartbeat yet. */
   let asked: Session | undefined
   let pingedMs = 0
-  /** Of several that were begun the last one counts, and none after a rest. */
+  /** Numbers the attempts to connect. Only the latest is valid, and none after `disconnect`. */
   let attempts = 0
 
   const lookAll = () => {
@@ -104,7 +103,7 @@ function notifications(database: Database): Notifications {
     retry = setTimeout(() => void listen(), waitMs)
   }
 
-  /** Listens before it looks, so that nothing falls between. */
+  /** Subscribes before it wakes the watchers, so that no change is missed. */
   async function listen(): Promise<void> {
     if (isListening || looking.size === 0) return
     isListening = true
@@ -123,7 +122,7 @@ function notifications(database: Database): Notifications {
     }
   }
 
-  /** A connection that died in silence would never say so. */
+  /** Detects a connection that died without an error. */
   async function ping(of: Session): Promise<void> {
     if (asked === of) return lost()
     asked = of
@@ -131,7 +130,7 @@ function notifications(database: Database): Notifications {
     try {
       await of.ask({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
     } catch {
-      // Its end is told, too.
+      // The connection also reports its end through `lost`.
     }
     if (asked === of) asked = undefined
   }
@@ -152,7 +151,7 @@ function notifications(database: Database): Notifications {
     },
   }
 
-  /** Nobody waits for anything: the connection is given back, and the process may end. */
+  /** Releases the connection after the last unsubscribe, so that the process can exit. */
   function rest(): void {
     clearTimeout(retry)
     failures = 0
@@ -164,7 +163,6 @@ function notifications(database: Database): Notifications {
   }
 }
 
-/** Runs work one at a time, and once more when it was asked for meanwhile. */
 export function again(work: () => Promise<void>): () => void {
   let isRunning = false
   let isAsked = false

@@ -1,8 +1,7 @@
 /**
- * PostgreSQL as an engine: for `strong` data, and for the stream that brings `eventual` and `causal` data to others.
+ * The strong engine and the relay engine on PostgreSQL, through the package `pg` or the in-process PGlite.
  *
- * It works with the package `pg`, and with PGlite, which is PostgreSQL within the process. Left out: several primary
- * servers, which is what other systems are for; and administration: users, backups, failover.
+ * They need a single primary. Users, backups and failover are up to the operator.
  */
 import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
@@ -100,7 +99,7 @@ export function postgresStrong(
   const label = labelOf(options)
   const from = databaseOf(database, options)
   const primary = asking(from, migrate)
-  // A standby takes the tables over from the primary server.
+  // Standbys get the tables through replication.
   const standbys = copies.map(pool => asking(poolOf(pool, {}), async () => {}))
   const updates = updatesOn(
     database,
@@ -151,7 +150,7 @@ export function postgresRelay(database: PostgresPool | PostgresInProcess, option
   return relayOver(labelOf(options), asking(from, migrate), wakeOf(database, from, options), ignored)
 }
 
-/** The system comes first, as with all engines: telemetry tells them apart by it. */
+/** Every engine's label starts with the name of its system, which telemetry relies on. */
 function labelOf({ label = '' }: PostgresOptions): string {
   const shown = label.includes('://') ? publicAddress(label) : label
   return /^postgres/i.test(shown) ? shown : `postgres ${shown}`.trim()
@@ -185,15 +184,15 @@ function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, opti
   return wake(listen && !isSingle ? notificationsOf(database, from) : undefined, lookMs)
 }
 
-/** What PostgreSQL names when it gives up waiting for standbys: the write is done here, and perhaps nowhere else. */
+/** The routine that warns when PostgreSQL stops waiting for standbys. The write may then be on the primary only. */
 const givenUp = 'SyncRepWaitForLSN'
 
-/** What is known of a client, which serves one session after another, and perhaps several engines. */
+/** The state of a pool client. `isDoubtful` is set if standbys did not confirm a write of its current session. */
 interface Known {
   isDoubtful: boolean
 }
 
-/** Each is listened to once, whoever uses it. */
+/** Each client gets its listeners once, however many sessions and engines use it. */
 const clients = new WeakMap<PostgresClient, Known>()
 
 function knownOf(client: PostgresClient): Known {
@@ -208,7 +207,7 @@ function knownOf(client: PostgresClient): Known {
   return next
 }
 
-// A connection that breaks while nobody uses it would end the process if nobody listened.
+// Without an error listener, an idle connection that breaks would crash the process.
 const ignore = () => {}
 const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) => {
   pool.on('error', tell)

@@ -1,14 +1,12 @@
-/**
- * Weak data in Redis: values that go by themselves, and news of them by publish and subscribe.
- */
+/** The cache engine on Redis: expiring values, with notifications through Pub/Sub. */
 import type { CacheEngine, EngineDeadline } from '../../store/engine-adapter'
 import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis-link'
 
 const valueBytesMax = 1024 * 1024
 
 /**
- * Stores and publishes the value if the key is as it was read. ARGV: whether it was there, what it was, the new value,
- * milliseconds, the channel.
+ * Stores and publishes a value if the key is unchanged. ARGV: 1 if it existed, old value, new value, expiry in ms,
+ * channel.
  */
 const updateScript = `
   local before = redis.call('GET', KEYS[1])
@@ -27,7 +25,7 @@ const nameOf = (key: string): string => `meldkit:cache:${key}`
 const channelOf = ({ prefix, db }: RedisLink, key: string): string =>
   `${prefix}meldkit:cache${db === 0 ? '' : `@${db}`}:${key}`
 
-/** Connects, and again for who listens. */
+/** Opens one connection, and a second one for the first listener. */
 export function cacheOver(address: RedisAddress): CacheEngine {
   const connect = () => redisLink(address, { acceptsReplica: true })
   const link = connect()
@@ -85,10 +83,10 @@ interface RedisNews {
   readonly close: () => void
 }
 
-/** How long a subscription may take, and a read after a lost connection. */
+/** The timeout of a subscription, and of a read after a reconnect. */
 const deadline: EngineDeadline = { deadlineMs: 3000 }
 
-/** Who wants to hear of which keys, over one connection. */
+/** Serves all listeners of an engine over one connection. */
 function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline) => Promise<Uint8Array | undefined>) {
   const listeners = new Map<string, Set<Changed>>()
   const tell = (key: string, value: Uint8Array) => {
@@ -103,7 +101,7 @@ function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline)
     if (!isConnected) return
     const keys = [...listeners.keys()]
     await subscribe(keys)
-    // What was published in the meantime is gone, its last effect is not.
+    // Messages published during the outage are lost, so read the current values.
     for (const key of keys) {
       const value = await get(key, deadline)
       if (value !== undefined) tell(key, value)

@@ -19,43 +19,40 @@ import { answers } from './answers'
  */
 export type RedisAddress = string | RedisOptions | Redis
 
-/** What commands take, and what they answer: ioredis gives texts as bytes. */
+/** The arguments and replies of commands. Strings in replies arrive as Buffers. */
 export type RedisArgument = string | number | Buffer
 export type RedisReply = Buffer | number | null | readonly RedisReply[]
 
-/** A connection that makes itself again. */
+/** A connection that reconnects automatically. */
 export interface RedisLink {
-  /** As `127.0.0.1:6379`, for messages. */
+  /** The address for messages, such as `127.0.0.1:6379`. */
   readonly label: string
   /** The database number and the `keyPrefix`. Both apply to keys, but not to channels. */
   readonly db: number
   readonly prefix: string
   /** Sends a command that has no effect. */
   readonly read: (command: readonly RedisArgument[], deadline: EngineDeadline) => Promise<Ok<RedisReply> | Failed>
-  /** Sends a command once: `failed` when it was not sent or Redis refused it, `unknown` when nobody can say. */
+  /** Sends a command once. It is `failed` if it was not sent or was refused, and `unknown` without a reply. */
   readonly write: (command: readonly RedisArgument[], deadline: EngineDeadline) => Promise<EngineOutcome<RedisReply>>
-  /** Tells each change, and at once if there is a connection; why there is none, too. Gives back what ends it. */
+  /** Reports each connect and disconnect, starting now if connected. Returns an unsubscribe function. */
   readonly watch: (changed: (isConnected: boolean, reason?: string) => void) => () => void
-  /** Calls `heard` with what is published in any channel that this connection subscribes to. */
+  /** Adds a listener for the messages of all subscribed channels. */
   readonly hear: (heard: (channel: Buffer, message: Buffer) => void) => void
   readonly pause: (ms: number) => Promise<void>
-  /** Breaks a connection that does not answer; another one is made. */
+  /** Drops the connection and reconnects. */
   readonly renew: () => void
   readonly isClosed: () => boolean
   readonly close: () => void
 }
 
-/** How long it is waited before another attempt to connect: at first, and at most. */
+/** The first and the longest delay before a reconnect. */
 const [firstMs, mostMs] = [20, 500]
-/**
- * After how long without any answer a connection is taken for dead; else the system would wait for a quarter of an
- * hour.
- */
+/** A connection counts as dead after this long without a reply. TCP alone would wait for 15 minutes. */
 const silentMs = 2000
 
 /**
- * These options override the application's. Others would delay, repeat or interrupt commands, change replies, or stop
- * reconnecting.
+ * These options override the application's. Other values would delay, repeat or interrupt commands, change replies, or
+ * stop reconnecting.
  */
 const fixed = {
   protocol: 2,
@@ -136,7 +133,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
     if (sentinels && client.status === 'connecting') client.emit('unusable')
   })
 
-  /** When something was asked, if nothing has come since. The first who asks is the client itself. */
+  /** The start of the current wait for a reply. The client's own handshake counts too. */
   let silentSince: number | undefined
   client.on('connect', () => {
     problem = closedEarly
@@ -172,10 +169,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
 
   let attempt: Promise<void> | undefined
 
-  /**
-   * Resolves with the connection; rejects when the attempt that is under way fails, or the last one has failed just
-   * now.
-   */
+  /** Resolves once connected. Rejects if the current attempt fails, or during the delay after a failed one. */
   function connected(): Promise<void> {
     if (isUsable) return Promise.resolve()
     if (client.status === 'reconnecting') return Promise.reject(new Error(problem))

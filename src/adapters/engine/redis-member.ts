@@ -1,10 +1,9 @@
 /**
- * One Redis server as a member of a register: a CASPaxos acceptor of many keys, in a script that Redis runs as one
- * step.
+ * A Redis server as a CASPaxos acceptor for many keys, implemented as an atomic Lua script.
  *
- * An acceptor must never forget what it has promised. So a server has a name that holds for one life of its process:
- * one that was restarted, empty or with an older state from its disk, is a stranger and refuses everything, and so does
- * a copy of it that has taken its place. Left out: how strangers become members (`redis-members.ts`).
+ * An acceptor must never forget a promise. So a member's name is tied to the `run_id` of its process. A restarted
+ * server or a promoted replica may have lost data, and answers every request with `stranger`. `redis-members.ts` adds
+ * and replaces members.
  */
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
 import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/ballot'
@@ -12,10 +11,10 @@ import type { CasState } from '../../quorum/protocols/cas-state'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import type { RedisArgument, RedisLink, RedisReply } from './redis-link'
 
-/** What a register of a key holds. */
+/** The content of one key's register. */
 export type RedisState = CasState<Uint8Array>
 
-/** What a member is asked: as an acceptor, or only to show what it has accepted. */
+/** A Paxos request, or `look`, which reads the accepted value without a promise. */
 export type RedisAsk = AcceptorAsk<RedisState> | { readonly kind: 'look' }
 export type RedisAnswer =
   | AcceptorAnswer<RedisState>
@@ -23,24 +22,21 @@ export type RedisAnswer =
   | { readonly kind: 'stranger' }
 
 /**
- * Its name, what it promised and accepted by key, the values, and the counter below which it promises nothing for a new
- * key.
+ * A member's Redis keys: its name, three hashes by register, and the lowest ballot counter that it promises for a new
+ * register.
  */
 export const memberKeys = ['member', 'promised', 'accepted', 'values', 'floor'].map(key => `meldkit:register:${key}`)
-/** Where each member tells which key it has accepted something for. */
+/** The channel on which a member publishes the key of each value that it accepts. */
 export const newsChannel = 'meldkit:register:news'
 
-/** The name of a server with the life of its process: a restart makes another. */
+/** Joins a member's name with the `run_id`, which changes on every restart. */
 export const identity = `
   local function identity(name)
     return name .. '/' .. redis.call('INFO', 'server'):match('run_id:(%x+)')
   end
 `
 
-/**
- * ARGV: the member's name, the key, what is asked, the ballot, the value, the next ballot; ballots as counter and
- * proposer.
- */
+/** ARGV: member name, key, kind of request, ballot, value, next ballot. A ballot is a counter and a proposer. */
 const script = `${identity}
   if redis.call('GET', KEYS[1]) ~= identity(ARGV[1]) then return {'stranger'} end
   local key, kind = ARGV[2], ARGV[3]
@@ -77,7 +73,7 @@ const script = `${identity}
   return {'accepted'}
 `
 
-/** Asks a member about one key. */
+/** Sends a request about one key to a member. */
 export async function askMember(
   link: RedisLink,
   name: string,
@@ -123,12 +119,12 @@ function ballotFrom(text: string): Ballot {
 
 const newline = 0x0a
 
-/** A line of JSON with all but the value, whether there is one, then its bytes. */
+/** Encodes a state as a line of JSON, `[hasValue, metadata]`, followed by the bytes of the value. */
 export function bytesOf({ value, ...rest }: RedisState): Buffer {
   return Buffer.concat([Buffer.from(`${JSON.stringify([value !== undefined, rest])}\n`), value ?? Buffer.alloc(0)])
 }
 
-/** The state of such bytes. */
+/** The inverse of `bytesOf`. */
 export function stateOf(bytes: Buffer): RedisState {
   const end = bytes.indexOf(newline)
   const [hasValue, rest] = JSON.parse(bytes.toString('utf8', 0, end)) as [boolean, Omit<RedisState, 'value'>]

@@ -1,8 +1,8 @@
 /**
- * Which Redis servers keep registers together: how they begin, and how one that is lost makes room for another.
+ * Sets up the members of a strong Redis engine, and replaces a lost one.
  *
- * The new one knows nothing of what the lost one had promised or accepted. So first everything is brought to a majority
- * of the others, under a ballot above all that were seen, and the new one promises nothing below that.
+ * A replacement does not know the lost member's promises or values. So every register is first rewritten to a majority
+ * of the remaining members. The new member then refuses all ballots up to the highest one seen, plus a margin.
  */
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/counts'
@@ -12,15 +12,15 @@ import { identity, memberKeys } from './redis-member'
 import { redisRegisters } from './redis-register'
 import { checkInstances, type RedisInstances } from './redis-strong'
 
-/** How long one answer of a server is awaited. */
+/** The timeout of one command. */
 const deadline = { deadlineMs: 5000 }
-/** For a register to be brought to a majority, however many others want it. */
+/** The timeout for rewriting one register, even under contention. */
 const settling = { deadlineMs: 30_000 }
 
-/** How far above all ballots that were seen the new one begins: further than any operation under way comes. */
+/** Added to the highest ballot seen. No running operation gets this far. */
 const margin = 1_000_000
 
-/** Names a server, unless it has a name or holds registers. ARGV: the name, and the floor. */
+/** Names a server, unless it has a name or holds registers. ARGV: the name, and the lowest ballot counter. */
 const nameScript = `${identity}
   local name = identity(ARGV[1])
   local known = redis.call('GET', KEYS[1])
@@ -31,7 +31,6 @@ const nameScript = `${identity}
   return 'ok'
 `
 
-/** Sends a script about the member's keys, and gives its answer or throws. */
 async function tell(link: RedisLink, script: string, ...args: readonly RedisArgument[]): Promise<RedisReply> {
   return answerOf(link, ['EVAL', script, memberKeys.length, ...memberKeys, ...args])
 }
@@ -42,7 +41,7 @@ async function answerOf(link: RedisLink, command: readonly RedisArgument[]): Pro
   throw new Error(outcome.reason)
 }
 
-/** Works with connections to some servers, and closes them. */
+/** Opens connections for the duration of `work`. */
 async function linked<T>(
   instances: RedisInstances,
   work: (links: ReadonlyMap<string, RedisLink>) => Promise<T>,
@@ -77,7 +76,7 @@ function refuse(isWrong: boolean, message: string): void {
 export async function introduce(instances: RedisInstances): Promise<void> {
   checkInstances(instances)
   await linked(instances, async links => {
-    // All of them, before any has a name: where one holds registers, an empty one among them has lost its own.
+    // Check all servers before naming any. If one holds registers, an empty one must have lost its data.
     for (const link of links.values()) {
       const count = await answerOf(link, ['HLEN', memberKeys[1] as string])
       refuse(
@@ -118,7 +117,7 @@ export async function replaceMember({
   return { ...others, [by.name]: by.address }
 }
 
-/** Takes its name from the lost one, so that it refuses everything if it still has a memory. */
+/** Deletes the lost member's name and data, so that it refuses all requests if it is still running. */
 async function silence(lost: string, address: RedisAddress): Promise<void> {
   await linked({ [lost]: address }, async links => {
     const link = links.get(lost) as RedisLink
@@ -132,7 +131,7 @@ async function silence(lost: string, address: RedisAddress): Promise<void> {
   })
 }
 
-/** Brings all registers to a majority, without the lost one; gives a counter above all ballots. */
+/** Rewrites all registers to a majority without the lost member. Returns a counter above all ballots. */
 async function settleAll(links: ReadonlyMap<string, RedisLink>, size: number): Promise<number> {
   const needed = majorityOf(size)
   const names = [...links.keys()]
@@ -140,7 +139,7 @@ async function settleAll(links: ReadonlyMap<string, RedisLink>, size: number): P
     [...links.values()].map(link => answerOf(link, ['HGETALL', memberKeys[1] as string])),
   )
   const lists = found.flatMap(one => (one.status === 'fulfilled' ? [one.value as readonly Buffer[]] : []))
-  // Whatever a majority has heard of, one of these has.
+  // Majorities intersect, so these members know every key that any majority has seen.
   if (lists.length < needed)
     throw new Error(`Redis: ${lists.length} of the other members answered, but ${needed} are needed.`)
   const registers = redisRegisters(links, counts(names, { read: needed, write: needed }))

@@ -1,9 +1,4 @@
-/**
- * Registers that several Redis servers keep together, by CASPaxos: whoever asks a majority reads the newest value, or
- * changes it.
- *
- * Left out: what an engine is (`redis-strong.ts`).
- */
+/** Linearizable registers on a majority of Redis servers: the proposer of CASPaxos. */
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
@@ -21,38 +16,35 @@ export type Versioned = Pick<RedisState, 'value' | 'version'>
 
 /** The registers, by key. */
 export interface RedisRegisters {
-  /**
-   * The newest value, when a majority shows it; undefined when a change is under way, or too few answer. Has no effect.
-   */
+  /** Reads without side effects. Resolves to undefined unless a majority agrees, as during a write or an outage. */
   readonly look: (key: string, deadline: EngineDeadline) => Promise<Versioned | undefined>
-  /** The newest value; also brings to its end what others have left half done. */
+  /** Reads with a full Paxos round, which also completes an interrupted write. */
   readonly read: (key: string, deadline: EngineDeadline) => Promise<Outcome<Versioned>>
-  /** Replaces the value if the key is at a version, once at most; tells whether it was, and the version afterwards. */
+  /** Replaces the value, at most once, if the key has the expected version. The result has the version afterwards. */
   readonly replace: (
     key: string,
     expected: number,
     value: Uint8Array | undefined,
     deadline: EngineDeadline,
   ) => Promise<Outcome<{ readonly isReplaced: boolean; readonly version: number }>>
-  /** Why members did not answer last, in words; empty when all did. */
+  /** Returns the last error of each failing member, or an empty string. */
   readonly problems: () => string
 }
 
 /**
- * How many writers' last operations a register remembers. An operation lives some seconds; so many others seldom come
- * between.
+ * A register remembers the last operation of this many writers, to detect retries. An operation lasts seconds, in which
+ * more writers are rare.
  */
 const rowsMax = 32
-/** After how many attempts an operation would end by itself; its deadline comes first. */
+/** High enough that the deadline ends an operation first. */
 const attemptsMax = 10_000
 
-/** Asks the members of the system over these links. */
 export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: QuorumSystem): RedisRegisters {
-  // A name that nobody else has, so that no ballot stands for two values.
+  // A unique proposer name, so that no ballot is used for two values.
   const self = [...crypto.getRandomValues(new Uint32Array(3))].map(part => part.toString(36)).join('')
   const hints = new Map<string, CasHint<Uint8Array>>()
   /**
-   * By key the writers of changes that are under way: operations of one writer must come to a register in their order.
+   * The writer ids in use, by key. A writer's operations must arrive in order, so concurrent ones need different ids.
    */
   const writing = new Map<string, Set<string>>()
   const problems = new Map<string, string>()
@@ -81,7 +73,7 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
     const endMs = performance.now() + deadlineMs
     const number = ++runs
     const hint = hints.get(key)
-    // What was promised is promised for one operation.
+    // A hint holds a promise, which only one operation may use.
     hints.delete(key)
     const options = { system, proposer: `${self}#${number}`, hint, rowsMax, attemptsMax }
     const outcome = await runOperation(operation(operationId(writer, number), options), {
@@ -104,7 +96,7 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
         const answers = system.members.map(async member => {
           const answer = await ask(member, key, { kind: 'look' }, deadline)
           if (answer.kind !== 'found') return
-          // What a majority has accepted was agreed on, and anything newer would have met one of them.
+          // A value that a majority accepted is chosen, and a newer chosen value would have reached one of them.
           const count = (seen.get(answer.ballot) ?? 0) + 1
           seen.set(answer.ballot, count)
           const { value, version } = answer.value ?? { value: undefined, version: 0 }

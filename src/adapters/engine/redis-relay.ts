@@ -1,10 +1,9 @@
 /**
- * Eventual and causal data in a stream of Redis, beside which the newest snapshot is kept.
+ * The relay engine on Redis: a stream, and a hash with its newest snapshot.
  *
- * Positions are the ids of entries. Only what the snapshot before the newest one has is dropped, and up to where is
- * remembered. So whoever reads on can be told whether anything is missing: the entry that it read last must be there,
- * or the last one dropped. If it is neither, Redis has lost part of the stream, as after a crash without a synced log;
- * that is a gap as well, after which each store sends again what the stream lacks.
+ * Positions are entry ids. Saving a snapshot trims the stream up to the previous one, and records that position. So a
+ * follower can detect a gap: the entry that it read last must still exist, or be the last one trimmed. This also
+ * detects entries lost in a crash without a synced log, after which each store resends what the stream lacks.
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
@@ -16,7 +15,7 @@ const messageBytesMax = 1024 * 1024
 
 /** The messages per read, the time that a read blocks, the pause after a failure, and the pause between two polls. */
 const [batchMax, waitMs, failureMs, pollMs] = [16, 2000, 50, 500]
-/** How much longer than it waits an answer may take; then the connection is taken for dead. */
+/** The time allowed beyond `waitMs` before the connection counts as dead. */
 const answerMs = 3000
 
 const order = `
@@ -28,7 +27,7 @@ const order = `
   end
 `
 
-/** Whether nothing is missing after a position; the empty one is the beginning. KEYS: stream, snapshot. */
+/** Returns 1 if nothing is missing after a position. The empty position is the start. KEYS: stream, snapshot. */
 const wholeScript = `
   local dropped = redis.call('HGET', KEYS[2], 'dropped')
   if ARGV[1] == '' then return dropped and 0 or 1 end
@@ -36,7 +35,7 @@ const wholeScript = `
   return #redis.call('XRANGE', KEYS[1], ARGV[1], ARGV[1])
 `
 
-/** Keeps a snapshot if it is newer, and drops what the one before has. ARGV: up to where, and the bytes. */
+/** Saves a snapshot if it is newer, and trims the stream up to the previous one. ARGV: position, bytes. */
 const saveScript = `${order}
   local before = redis.call('HGET', KEYS[2], 'upTo')
   if before and not isBelow(before, ARGV[1]) then return 1 end

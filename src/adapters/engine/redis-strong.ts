@@ -1,6 +1,4 @@
-/**
- * Strong data on several Redis servers: registers as an engine.
- */
+/** The strong engine on several Redis servers. */
 import { InvariantError } from '../../core/base/error'
 import { failed, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/systems/counts'
@@ -14,11 +12,11 @@ export type RedisInstances = Readonly<Record<string, RedisAddress>>
 
 const valueBytesMax = 1024 * 1024
 
-/** How often a read looks before it steps in, and how long it waits between. */
+/** The number of read-only attempts before a full Paxos round, and the delay between them. */
 const [looksMax, lookMs] = [3, 2]
 
 /**
- * Throws unless these can be one register together.
+ * Throws unless there are at least three valid addresses.
  *
  * @throws InvariantError `argument` when there are fewer than three, or they are not given by name.
  */
@@ -36,7 +34,6 @@ export function checkInstances(instances: RedisInstances | undefined): void {
   )
 }
 
-/** Connects to all of them. */
 export function strongOver(instances: RedisInstances): StrongEngine {
   checkInstances(instances)
   const names = Object.keys(instances)
@@ -93,7 +90,10 @@ export function strongOver(instances: RedisInstances): StrongEngine {
 
 const entryOf = (key: string, { value, version }: Versioned): EngineEntry => ({ key, value, revision: `${version}` })
 
-/** The entry, or why there is none. Whoever looks disturbs nobody; only what stays half done needs more than that. */
+/**
+ * Returns the entry, or the reason for a failure. It tries read-only requests first, because a Paxos round can abort
+ * concurrent writes.
+ */
 async function readKey(
   registers: RedisRegisters,
   key: string,
@@ -102,7 +102,7 @@ async function readKey(
   const endMs = performance.now() + deadlineMs
   const left = () => ({ deadlineMs: endMs - performance.now() })
   for (let looks = 1; looks <= looksMax; looks++) {
-    // A member that does not answer must leave time for more.
+    // A hung member must not use up the whole deadline.
     const seen = await registers.look(key, { deadlineMs: left().deadlineMs / 2 })
     if (seen !== undefined) return entryOf(key, seen)
     if (looks < looksMax) await new Promise(resolve => setTimeout(resolve, lookMs * looks))

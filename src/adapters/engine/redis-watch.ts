@@ -1,25 +1,24 @@
-/**
- * Watching registers on several Redis servers: each member tells when it has accepted something, and whoever watches
- * then looks.
- *
- * News may be lost with a connection, so it looks now and then without any. Only what a majority has is told.
- */
+/** Watches registers on several Redis servers. */
 import { type RedisAddress, redisLink } from './redis-link'
 import { newsChannel } from './redis-member'
 import type { RedisRegisters, Versioned } from './redis-register'
 
-/** What watching needs. */
 export interface WatchParts {
   readonly addresses: readonly RedisAddress[]
   readonly registers: RedisRegisters
   readonly isClosed: () => boolean
 }
 
-/** How long it is waited without news, and how long when a majority does not agree yet. */
+/** The polling interval without notifications, and the delay while no majority agrees. */
 const [quietMs, soonMs] = [1000, 5]
 const deadline = { deadlineMs: 3000 }
 
-/** Calls `changed` with each newer version that is seen, in order. Resolves when it listens, or could not at first. */
+/**
+ * Calls `changed` with each newer version that a majority has, in order. Resolves after the first read, even if that
+ * failed.
+ *
+ * Members publish each key that they accept. Those messages are lost with a connection, so this also polls.
+ */
 export async function watchRegisters(
   { addresses, registers, isClosed }: WatchParts,
   keys: readonly string[],
@@ -43,7 +42,7 @@ export async function watchRegisters(
     })
   }
 
-  /** Whether the newest version is known now. */
+  /** Resolves to true if the newest version was read. */
   async function look(key: string, isFirst: boolean): Promise<boolean> {
     const seen = (await registers.look(key, deadline)) ?? (isFirst ? undefined : await settled(key))
     if (seen === undefined || isOver || isClosed()) return seen !== undefined
@@ -54,7 +53,7 @@ export async function watchRegisters(
     return true
   }
 
-  /** A change that nobody brings to its end is brought to one here, after some looks. */
+  /** Waits briefly for a write in progress, and then completes it with a Paxos round. */
   async function settled(key: string): Promise<Versioned | undefined> {
     for (let looks = 1; looks <= 4; looks++) {
       await links[0]?.pause(soonMs * looks)
@@ -76,7 +75,7 @@ export async function watchRegisters(
         wake = resolve
         void links[0]?.pause(quietMs).then(resolve)
       })
-      // Also without news.
+      // Without a notification, poll all keys.
       if (due.size === 0) for (const key of keys) due.add(key)
     }
   }

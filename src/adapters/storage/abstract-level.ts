@@ -1,9 +1,8 @@
 /**
- * A storage over any database with the interface of `abstract-level`: the application opens one and hands it in.
+ * A storage on any `abstract-level` database that the application passes in.
  *
- * Each record carries a checksum, so that one that was torn or has rotted is told and not believed. A write is one
- * batch with `sync: true`. Left out: a lock; the database below has one or the caller sees to it, see
- * `classic-level.ts` and `indexed-db.ts`.
+ * Each record has a checksum, so a torn or corrupt one is reported as damaged. A write is one batch with `sync: true`.
+ * Locking is up to the database or the caller: see `classic-level.ts` and `indexed-db.ts`.
  */
 import { checksum } from '../../codec/checksum'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
@@ -72,7 +71,7 @@ export async function openLevel(
   check: () => Promise<void> = async () => {},
 ): Promise<Required<Omit<StorageSession, 'uncopiedId' | 'hurry'>>> {
   const { records, damaged } = await openAndRead(level)
-  /** Writes are queued, so that each is after every one that was asked for before. */
+  /** Writes are chained, so that they apply in the order of the calls. */
   let last: Promise<void> = Promise.resolve()
   let isClosed = false
   return {
@@ -81,21 +80,21 @@ export async function openLevel(
     write(changes) {
       if (isClosed) return Promise.reject(new StorageError('closed', `The storage ${label} is closed.`))
       const operations = changes.map(operationOf)
-      // A write after one that failed fails in the same way.
+      // After a failed write, all later ones fail with the same error.
       last = last.then(() => writeBatch(level, label, operations)).then(check)
       return last
     },
     async close() {
       if (isClosed) return
       isClosed = true
-      // Whether it failed was told to who asked for it.
+      // The caller of `write` has already received any error.
       await last.catch(() => {})
       await level.close()
     },
     closeNow(changes) {
       if (isClosed) return
       isClosed = true
-      // Both begin at once. Nobody is left who could be told of an error.
+      // Both must start synchronously, and no caller is left to receive an error.
       for (const done of [writeBatch(level, label, changes.map(operationOf)), level.close()]) done.catch(() => {})
     },
   }
@@ -112,7 +111,7 @@ async function writeBatch(level: LevelLike, label: string, operations: LevelOper
 
 const encodings: LevelEncodings = { keyEncoding: 'utf8', valueEncoding: 'view' }
 
-/** What could be opened and not read must not stay open: a folder would stay locked. */
+/** Closes the database if reading fails. Otherwise its folder would stay locked. */
 async function openAndRead(level: LevelLike) {
   try {
     await level.open()
@@ -174,7 +173,7 @@ export function valueIn(key: string, bytes: Uint8Array): Uint8Array | undefined 
   return sum === sumOf(key, bytes) ? new Uint8Array(bytes.subarray(sumBytes)) : undefined
 }
 
-/** Of the key, too: a value that was found under another one is no less wrong. */
+/** The checksum covers the key, to detect a value stored under the wrong one. */
 function sumOf(key: string, bytes: Uint8Array): number {
   return checksum(bytes, sumBytes, bytes.length, keySeed(key))
 }

@@ -20,8 +20,8 @@ const batchesFile = 'BATCHES'
 export function audited(level: LevelLike, folder: string): LevelLike {
   const sums = new Map<string, number>()
   let [count, digest] = [0, 0]
-  // LevelDB names a new manifest whenever it is opened. So a digest that an earlier release has not kept up is
-  // recognized.
+  // LevelDB starts a new manifest on each open. A digest with another manifest is stale: a version of Meldkit without
+  // this audit has used the folder since.
   let [lastManifest, manifest] = ['', '']
   let file: number | undefined
 
@@ -81,7 +81,7 @@ export async function markLost(folder: string): Promise<void> {
   await writeFile(join(folder, batchesFile), countText(1), { flush: true })
 }
 
-/** The number stands there twice, so that damage to this file is not taken for a loss. */
+/** The number is written twice, so that damage to this file is not mistaken for lost writes. */
 const countText = (count: number): string => `${String(count).padStart(16, '0')}\n`.repeat(2)
 
 function countIn(text: string): number {

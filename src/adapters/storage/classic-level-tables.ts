@@ -2,8 +2,8 @@
  * Finds damaged tables that would make LevelDB abort the process. classic-level does not verify the checksums of
  * blocks, so a damaged key can fail an assertion in native code.
  *
- * Most damage affects only one record, and the others must stay readable. So a wrong checksum alone decides nothing: a
- * child process reads and compacts a copy of the folder first.
+ * Most damage affects only one record, and the rest must stay readable. So after a wrong checksum, a child process
+ * reads and compacts a copy of the folder to see if it aborts.
  */
 import { spawn } from 'node:child_process'
 import { copyFile, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
@@ -50,7 +50,7 @@ const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
 /**
  * A table is a series of blocks and a footer. Each block ends with its compression type (0 or 1) and a masked CRC-32C.
  * So the scan needs no index: a block ends where its checksum follows. The footer has no checksum, and begins with the
- * places of the last two blocks.
+ * offsets and sizes of the last two blocks.
  */
 function isIntact(table: Uint8Array): boolean {
   const view = new DataView(table.buffer, table.byteOffset, table.length)
@@ -72,7 +72,7 @@ function isIntact(table: Uint8Array): boolean {
 
 const varint = (n: number): number[] => (n < 128 ? [n] : [(n & 127) | 128, ...varint(n >>> 7)])
 
-// The two keys enclose all others, so that the compaction includes every table.
+// The two keys span the whole key range, so that the compaction includes every table.
 const readAndCompact = `
 const { ClassicLevel } = require(process.env.LEVEL_MODULE)
 const level = new ClassicLevel(process.env.LEVEL_FOLDER, { keyEncoding: 'buffer', valueEncoding: 'buffer' })

@@ -1,6 +1,4 @@
-/**
- * A storage in a folder, on Node, by LevelDB: the package classic-level, which has its own lock.
- */
+/** A LevelDB storage in a folder, for Node. It uses the package classic-level, which locks the folder. */
 import { mkdtemp, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -85,17 +83,17 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
 }
 
 /**
- * Opens a session whose writes fail once its folder was deleted: the system still takes them then, into files that
- * nobody can open again. The store then opens a new folder and writes everything into it.
+ * Opens a session whose writes fail once its folder is deleted. The OS would accept them, into unlinked files. After
+ * the failure, the store opens a new folder and writes everything into it.
  */
 async function openWhileThere(level: LevelLike, folder: string, label: string): Promise<StorageSession> {
-  // Made when the folder is opened, and never replaced while it is.
+  // LevelDB creates this file on open, and never replaces it while open.
   const find = () => stat(`${folder}/LOCK`).catch(() => undefined)
   let lock: Awaited<ReturnType<typeof find>>
   const session = await openLevel(level, label, async () => {
     const now = await find()
     if (now?.ino === lock?.ino) return
-    // Strong data is not written again, so the new folder must say that it lacks writes.
+    // Strong data is not written again, so the new folder must record that it lacks writes.
     await markLost(folder).catch(() => {})
     const problem = `The storage ${label} lost a write: its folder was deleted while it was open.`
     throw new StorageError('failed', problem)
@@ -113,7 +111,7 @@ async function setAside(folder: string): Promise<void> {
   for (const name of names) await rename(join(folder, name), join(aside, name))
 }
 
-/** A damaged `CURRENT` names a manifest that does not exist, and a damaged table a place beyond its end. */
+/** A damaged `CURRENT` names a missing manifest, and a damaged table names an offset beyond its end. */
 const isDamaged = (error: unknown): boolean =>
   /Corruption:|(MANIFEST|\.ldb|\.sst)[^/]*: (No such file|Invalid argument)/.test(textOf(error))
 
@@ -128,14 +126,14 @@ function tryAgain(
   let isCancelled = false
   const later = () => {
     timer = setTimeout(async () => {
-      // Who waits cannot be told of an error; the next attempt may fare better.
+      // `whenFree` cannot receive an error, and the next attempt may succeed.
       const session = await attempt().catch(() => 'locked' as const)
       if (session === 'locked') {
         if (!isCancelled) later()
       } else if (isCancelled) await session.close()
       else whenFree(session)
     }, retryMs)
-    // No store keeps a process alive, waiting or not.
+    // A store never keeps the process alive.
     timer.unref()
   }
   let timer: ReturnType<typeof setTimeout>

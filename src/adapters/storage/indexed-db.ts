@@ -120,7 +120,7 @@ function locksOf({ locks }: IndexedDbOptions, label: string): LocksLike {
   return found
 }
 
-/** Takes the lock if it is free; gives back what frees it. */
+/** Takes the lock if it is free, and resolves to a function that releases it. */
 function takeLock(locks: LocksLike, name: string): Promise<(() => void) | undefined> {
   return new Promise((resolve, reject) => {
     const held = locks.request(name, { ifAvailable: true }, lock => {
@@ -134,7 +134,7 @@ function takeLock(locks: LocksLike, name: string): Promise<(() => void) | undefi
 
 const nothing = (): void => {}
 
-/** The time between two attempts to open a database whose lock was had. */
+/** The delay before a retry when the lock was granted but the database failed to open. */
 const retryMs = 500
 
 function waitForLock(
@@ -160,7 +160,7 @@ function waitForLock(
           release = nothing
           return isCancelled ? opened.close() : whenFree(opened)
         },
-        // Who waits cannot be told of an error. The lock is free again, and the next attempt may fare better.
+        // `whenFree` cannot receive an error. The lock is released, and the next attempt may succeed.
         () => {
           if (!isCancelled) timer = setTimeout(ask, retryMs)
         },
@@ -172,14 +172,14 @@ function waitForLock(
     cancel() {
       isCancelled = true
       clearTimeout(timer)
-      // At once: a page that is frozen keeps its place in the queue, and then the lock.
+      // Abort now: a frozen page would stay in the queue, and then hold the lock.
       request.abort()
       release()
     },
   }
 }
 
-/** What this needs of IndexedDB. */
+/** The parts of the IndexedDB API that this file uses. */
 interface Request<Result> {
   readonly result: Result
   readonly error: unknown
@@ -214,7 +214,7 @@ declare const indexedDB: Factory
 
 const storeName = 'records'
 
-/** A database with one object store, in the shape that all level storages have. */
+/** Adapts a database with one object store to `LevelLike`. */
 function indexedDbLevel(name: string, durability: string): LevelLike {
   let database: Database
   return {
@@ -240,7 +240,7 @@ function indexedDbLevel(name: string, durability: string): LevelLike {
       transaction.commit?.()
       return new Promise((resolve, reject) => {
         transaction.oncomplete = resolve as () => void
-        // An error of one request ends here, too: it aborts the transaction.
+        // A failed request also aborts the transaction.
         transaction.onabort = () => reject(transaction.error ?? new Error('the transaction was aborted'))
       })
     },

@@ -85,9 +85,9 @@ export function memoryStorage(label = 'memory'): MemoryStorage {
   let queue: Waiting[] = []
   let isHeld = false
   let failure: Error | undefined
-  /** What a write of this session failed with: no later one succeeds. */
+  /** The first write error of this session. All later writes fail with it. */
   let broken: Error | undefined
-  /** Each holder is a number; 0 is nobody. */
+  /** The number of the session that holds the lock, or 0. */
   let holder = 0
   let holdersSoFar = 0
   let waiters: ((session: StorageSession) => void)[] = []
@@ -123,7 +123,7 @@ export function memoryStorage(label = 'memory'): MemoryStorage {
         if (holder !== self) return Promise.reject(new StorageError('closed', `The storage ${label} is closed.`))
         return new Promise((resolve, reject) => {
           queue.push({ changes, resolve, reject })
-          // Not at once: nothing is safe in the moment in which it is asked for.
+          // As on a disk, a write is never durable synchronously.
           void Promise.resolve().then(flush)
         })
       },

@@ -1,6 +1,6 @@
 /** The random id of a tab in `sessionStorage`, which is the `uncopiedId` of its IndexedDB storages. */
 
-/** What this needs of a page. */
+/** The globals that this file uses. */
 interface Tab {
   readonly sessionStorage?: {
     getItem(key: string): string | null
@@ -13,9 +13,8 @@ interface Tab {
 const tabKey = 'meldkit tab'
 
 /**
- * An id that a tab keeps while it is reloaded. Copies of the database do not have it: browser profiles are restored and
- * moved to other devices, and tests begin with saved databases. Undefined where there are no tabs, as in workers, and
- * where a browser does not know `strict`.
+ * Returns an id that survives a reload of the tab, but is not copied with the database, as when a browser profile is
+ * restored or a test loads a saved database. Returns undefined in workers, and in browsers without `strict` durability.
  */
 export function tabId(): string | undefined {
   try {
@@ -25,7 +24,7 @@ export function tabId(): string | undefined {
     tab.setItem(tabKey, id)
     return id
   } catch {
-    // It is full, or the page may not use it.
+    // `sessionStorage` is full or blocked.
     return undefined
   }
 }
@@ -35,6 +34,6 @@ export function forgetTabId(): void {
   try {
     ;(globalThis as Tab).sessionStorage?.removeItem(tabKey)
   } catch {
-    // The page may not use it, so it has no id.
+    // `sessionStorage` is blocked, so it holds no id.
   }
 }

@@ -1,4 +1,4 @@
-/** Exponential backoff with jitter for reconnecting. */
+/** Timers for transports, and exponential backoff with jitter for reconnecting. */
 
 /**
  * The delays between connection attempts. Each is a quarter longer than the last, and randomly shortened by up to half.
@@ -14,14 +14,12 @@ export interface Backoff {
 
 export const stableMsDefault = 5000
 
-/**
- * So a wait is at most a quarter of the time that a server has been away: who restarts it has its clients back soon.
- */
+/** Keeps a delay to about a quarter of the outage so far, so clients reconnect soon after a restart. */
 const growth = 1.25
 
 /**
- * The wait after so many failures in a row, from half of its length to all of it by the random number (0 to 2^32 - 1),
- * so that peers that lost one server together do not come back together.
+ * Returns the delay after consecutive failures. `random` (0 to 2^32 - 1) scales it to between half and all of its
+ * length, so that clients of one server do not reconnect together.
  */
 export function backoffMs(failures: number, random: number, { firstMs = 250, mostMs = 30_000 }: Backoff): number {
   let most = firstMs

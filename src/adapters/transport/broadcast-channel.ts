@@ -2,9 +2,9 @@
  * Connects the tabs, frames and workers of one origin through a `BroadcastChannel`; on Node, the threads of one
  * process.
  *
- * The channel is a bus: everybody hears everything. Each participant draws a number and says that it is there; each
- * pair then makes a connection of its own, whose messages name both numbers. Left out: contexts of other origins, for
- * which there are ports; and secrets: every script of the origin can listen.
+ * Every participant receives every message. Each picks a random id and announces itself. Each pair then runs its own
+ * connection, whose messages carry both ids. Any script of the origin can read them. For other origins, use
+ * `messagePort`.
  */
 import { InvariantError } from '../../core/base/error'
 import type { Transport, TransportHost } from '../../store/adapter'
@@ -30,16 +30,16 @@ export interface BroadcastChannelOptions extends Backoff, LifeLockOptions {
   ) => BroadcastChannelLike
 }
 
-/** What goes over the bus. */
+/** A message on the channel. */
 interface Post {
   readonly meldkit: 1
   readonly from: string
-  /** Undefined for everybody. */
+  /** Undefined for a broadcast. */
   readonly to: string | undefined
   readonly word: unknown
 }
 
-/** Ways that are not open are forgotten when there are more than this: the tabs that they led to are gone. */
+/** Closed connections beyond this number are dropped, since their tabs have probably closed. */
 const closedWaysMax = 64
 
 // A full mesh: n tabs have n × (n - 1) / 2 connections. The platform copies each frame to every participant, not only

@@ -1,9 +1,4 @@
-/**
- * Decides about a request before it becomes a connection, and warns operators of a server that is more open than they
- * may think.
- *
- * Nothing that a request contains makes this throw. Left out: who may connect, which `authorize` decides.
- */
+/** Checks the origin of upgrade requests, and warns about insecure server settings. */
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import { InvariantError, show } from '../../core/base/error'
@@ -12,9 +7,9 @@ import { logWarning } from '../../store/platform'
 import { whenListening } from './listening'
 import { type OriginCheck, originIn, sameOrigin } from './origins'
 
-/** What is asked about each request. */
+/** Checks requests before they become connections, and warns about insecure settings. No request makes it throw. */
 export interface Gate {
-  /** Whether the page that sends it may connect. `onError` receives what the check throws. */
+  /** Returns true if the request's origin may connect. `onError` receives errors of the check. */
   readonly isOpen: (request: IncomingMessage, onError: (error: unknown) => void) => boolean
   /**
    * Warns if a server without `authorize` listens to other machines. Returns a function that stops waiting for that.
@@ -30,9 +25,9 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
       'webSocketServer accepts either allowedOrigins or isOriginAllowed, but not both.',
     )
   const check = allowedOrigins === undefined ? isOriginAllowed : originIn(allowedOrigins)
-  /** What was logged already; undefined if nothing was. */
+  /** The problems that were already reported. */
   let told: ReadonlySet<string> | undefined
-  /** A server has many requests, and starts again with its store. */
+  /** Reports each problem once, across requests and restarts of the store. */
   function once(reason: string, tell: () => void): void {
     if (told?.has(reason)) return
     told = new Set(told).add(reason)
@@ -58,7 +53,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
       try {
         const answer: unknown = check(request.headers.origin, request)
         if (typeof answer === 'boolean') return answer
-        // A promise that nobody waits for would end the process when it rejects.
+        // An unhandled rejection would crash the process.
         Promise.resolve(answer).catch(onError)
         const got = answer instanceof Promise ? 'a promise' : show(answer)
         const message = `webSocketServer: isOriginAllowed must return true or false, got ${got}. The request was refused.`

@@ -14,12 +14,12 @@ export interface Route {
 /** One end of a connection. */
 interface End {
   handlers: ConnectionHandlers | undefined
-  /** Frames under way to here, in their order: a timer lets the first arrive, whichever frame it was set for. */
+  /** Frames in flight to this end. Each timer delivers the oldest, so the order holds when the delay changes. */
   flying: Uint8Array[]
-  /** Frames that have arrived and wait to be taken. */
+  /** Frames that have arrived but are not read yet. */
   inbox: Uint8Array[]
   isReading: boolean
-  /** Bytes sent from here that the other end has not taken. */
+  /** Bytes sent from this end that the other has not read. */
   sentBytes: number
 }
 
@@ -39,8 +39,8 @@ export function openPair(
   function close(reason: string, code: CloseCode = 'ended'): void {
     if (isClosing) return
     isClosing = true
-    // Not at once: who closes is in the middle of something, and may not even have its handlers yet. What was sent
-    // before arrives.
+    // Deferred, because the caller may be inside `connected` and have no handlers yet. Frames sent earlier still
+    // arrive.
     soon(() => {
       isOpen = false
       for (const { handlers } of ends) handlers?.closed(reason, code)

@@ -62,11 +62,11 @@ export interface InProcessHub {
   readonly heal: (a: string, b: string) => void
 }
 
-/** Two ends, and what the hub knows of the way between them. */
+/** A route with its connection and reconnect state. */
 interface Way extends Route {
-  /** The running transport of the client, if the way has one. */
+  /** The client's running transport, if the route has a client. */
   client: TransportHost | undefined
-  /** True if the client was refused for good. */
+  /** True if the client was refused with `retry: false`. */
   isFinal: boolean
   /** Undefined while there is no connection. */
   close: ((reason: string) => void) | undefined

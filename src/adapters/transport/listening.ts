@@ -1,9 +1,9 @@
-/** Waits until a server listens, for all stores that are served on it: with one listener, however many there are. */
+/** Waits until a server listens. */
 import type { EventEmitter } from 'node:events'
 
 const waiting = new WeakMap<EventEmitter, Set<() => void>>()
 
-/** Runs it once. Returns a function that ends the waiting; after the last nothing is left on the server. */
+/** Calls `run` once the server listens. All stores share one listener on it. Returns an unsubscribe function. */
 export function whenListening(server: EventEmitter, run: () => void): () => void {
   const runs = waiting.get(server) ?? new Set()
   if (runs.size === 0) server.once('listening', runAll)

@@ -19,13 +19,11 @@ export interface LifeLockOptions {
 }
 export type LifeLocksLike = NonNullable<LifeLockOptions['locks']>
 
-/** The lock of a participant, and its wait for those of others. */
+/** Holds this participant's lock, and waits for the locks of its peers. */
 export interface LifeLock {
-  /** Whether others can wait for this participant's end. */
+  /** Returns true once the lock is held, so that peers can wait for it. */
   readonly isHeld: () => boolean
-  /**
-   * Calls `gone` once another participant does not hold its lock any more. Does nothing while that is awaited already.
-   */
+  /** Calls the listener when a peer releases its lock. Does nothing if that peer is already watched. */
   readonly awaitEnd: (other: string, gone: () => void) => void
   readonly forget: (other: string) => void
   /** Releases the lock and ends all waits. */
@@ -34,7 +32,7 @@ export interface LifeLock {
 
 const nameOf = (participant: string): string => `meldkit participant ${participant}`
 
-/** Takes the lock of a participant. `held` is called once others can wait for it: they are to be told then. */
+/** Requests a participant's lock. `held` is called once it is granted, and should notify the peers. */
 export function lifeLock(options: LifeLockOptions, self: string, held: () => void): LifeLock {
   const locks = options.locks ?? (globalThis as { navigator?: { locks?: LifeLocksLike } }).navigator?.locks
   const awaited = new Map<string, { readonly abort: () => void }>()
@@ -53,7 +51,7 @@ export function lifeLock(options: LifeLockOptions, self: string, held: () => voi
 
   async function wait(on: LifeLocksLike, other: string, signal: AbortSignal, gone: () => void): Promise<void> {
     const name = nameOf(other)
-    // A frame of another origin has other locks: one that is not seen here would seem to be free.
+    // A frame of another origin has separate locks, so its lock would look free from here.
     const seen = (await on.query()).held?.some(lock => lock.name === name)
     if (seen !== true || signal.aborted) return
     await on.request(name, { mode: 'shared', signal }, async () => {

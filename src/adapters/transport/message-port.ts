@@ -68,7 +68,7 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
         if (other !== undefined) life.forget(other)
         other = by
         life.awaitEnd(by, lost)
-        // Who started later has missed what was said before.
+        // A peer that started later has missed the first announcement.
         if (life.isHeld()) sayHeld()
       }
 
@@ -78,7 +78,7 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
       }
       port.addEventListener('message', listener)
       port.addEventListener('close', lost)
-      // Ports deliver nothing before; workers have no such function.
+      // A port delivers nothing until `start`. A `Worker` lacks that method.
       port.start?.()
       way.open()
       return async () => {
@@ -91,7 +91,7 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
   }
 }
 
-/** One side holds its lock. */
+/** Announces that the sender holds its liveness lock. */
 interface Held {
   readonly meldkit: 'held'
   readonly by: string

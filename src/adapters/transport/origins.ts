@@ -12,10 +12,7 @@ export type OriginCheck = (origin: string | undefined, request: IncomingMessage)
 /** An origin, with any scheme, such as `capacitor://localhost`. */
 const originForm = /^[a-z][a-z\d+.-]*:\/\/[^\s/\\?#@*]+\/?$/i
 
-/**
- * Writes an origin in one way: lower case, without its default port and a dot at the end. Returns undefined for other
- * text.
- */
+/** Returns an origin in lower case, without a default port or a trailing dot. Returns undefined for other text. */
 function normalized(origin: string): string | undefined {
   if (!originForm.test(origin) || !URL.canParse(origin)) return undefined
   const { protocol, host } = new URL(origin)
@@ -41,7 +38,7 @@ export function sameOrigin(origin: string | undefined, { headers, socket }: Inco
   const scheme = site?.match(/^https?:/)?.[0]
   if (scheme === undefined) return false
   const asked = firstOf(headers['x-forwarded-proto']) ?? ('encrypted' in socket ? 'https' : '')
-  // Whoever can change what a page without encryption shows must not reach the encrypted one.
+  // An attacker can modify an http page, so it must not reach an https server.
   if (/^(https|wss)$/i.test(asked) && scheme !== 'https:') return false
   return site === normalized(`${scheme}//${firstOf(headers['x-forwarded-host']) ?? headers.host ?? ''}`)
 }
@@ -51,7 +48,7 @@ const firstOf = (header: string | string[] | undefined): string | undefined =>
   header === undefined ? undefined : String(header).split(',', 1)[0]?.trim()
 
 /**
- * Makes the check for a list of origins. Programs that are no browsers send none, and pass.
+ * Returns the check for a list of origins. Clients other than browsers send no origin, and pass.
  *
  * @throws InvariantError `argument` when one is no origin.
  */

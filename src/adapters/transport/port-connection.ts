@@ -1,44 +1,40 @@
 /**
- * One connection over something that carries messages in order and says nothing of who listens: ports, and channels of
- * which each pair of members makes one.
+ * A connection over an ordered message channel that has no connection events, such as a `MessagePort`.
  *
- * Both sides say `open` with a number of their own until they have heard the number of the other. Every other message
- * names the number of the side it is for, so that what belongs to an earlier connection is not taken for this one.
- * Frames are confirmed every so many bytes, which makes what waits known. A side that pauses after a loss does not
- * answer; the one that pauses longer says `open`.
+ * Each end sends `open` with a random number, and answers the peer's `open`. All other messages carry the recipient's
+ * number, so those of an earlier connection are ignored. Received bytes are acknowledged, for backpressure. After a
+ * disconnect, each end ignores `open` during its backoff, so the one with the longer delay reconnects.
  */
 import { escapeControls } from '../../core/base/escape'
 import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 
-/** What goes over the wire: plain objects that every platform can copy. */
+/** The wire format: plain objects that every platform can clone. */
 type Word =
   | { readonly meldkit: 'open'; readonly mine: number; readonly yours: number | undefined }
   | { readonly meldkit: 'frame'; readonly to: number; readonly frame: Uint8Array }
   | { readonly meldkit: 'taken'; readonly to: number; readonly bytes: number }
   | { readonly meldkit: 'close'; readonly to: number; readonly reason: string; readonly code: CloseCode }
 
-/** A connection to one other side, opened again when it was lost. */
+/** A connection to one peer, which reconnects automatically. */
 export interface PortWay {
-  /** Says that this side is there; the other side answers if it is there, too. */
+  /** Starts the handshake. */
   readonly open: () => void
-  /** A message has come. Anything that is not ours is not looked at. */
+  /** Handles a message. Ignores those of other protocols. */
   readonly hear: (message: unknown) => void
-  /** Ends the connection, if there is one; another may follow. */
+  /** Closes the current connection. A reconnect may follow. */
   readonly close: (reason: string) => void
-  /** Ends the connection, if there is one, for good. */
+  /** Closes the current connection and stops reconnecting. */
   readonly stop: (reason: string) => void
   readonly isOpen: () => boolean
 }
 
-/**
- * Each time that so many bytes were taken, the other side is told. `store/connections/outbound-queue.ts` relies on it.
- */
+/** An acknowledgement is sent after this many bytes. `store/connections/outbound-queue.ts` relies on it. */
 const confirmBytes = 64 * 1024
 
 const reasonLengthMax = 200
 
-/** Makes a way that is not open yet. `post` sends a message to the other side. */
+/** Returns a connection that is not open yet. `post` sends a message to the peer. */
 export function portWay(
   post: (message: unknown) => void,
   label: string,
@@ -53,7 +49,7 @@ export function portWay(
   let takenBytes = 0
   let failures = 0
   let openedAt = 0
-  /** Runs while we do not want to be connected again yet. */
+  /** The backoff timer. */
   let pause: ReturnType<typeof setTimeout> | undefined
   let isStopped = false
   const say = (word: Word): void => post(word)
@@ -69,7 +65,7 @@ export function portWay(
       if (number === theirs) return
       end('the other side has started again', 'ended')
     }
-    // During a pause the other side waits for us to say that we are there.
+    // During the backoff, the peer has to wait for our `open`.
     if (isStopped || pause !== undefined) return
     theirs = number
     open()
@@ -86,7 +82,7 @@ export function portWay(
       say({ meldkit: 'frame', to: theirs, frame })
     },
     bufferedBytes: () => (own === mine ? sentBytes : 0),
-    // Later: who closes may be in the middle of `connected`, and has no handlers yet.
+    // Deferred, because the caller may be inside `connected` and have no handlers yet.
     close: (reason, code) => queueMicrotask(() => own === mine && close(reason, code)),
   })
 
@@ -143,7 +139,7 @@ export function portWay(
       else if (word.meldkit === 'close')
         end(
           typeof word.reason === 'string' ? escapeControls(word.reason.slice(0, reasonLengthMax)) : 'closed',
-          // Earlier releases send none.
+          // Earlier releases send no code.
           word.code === 'refused' || word.code === 'final' || word.code === 'ended' ? word.code : undefined,
         )
     },
@@ -157,6 +153,6 @@ export function portWay(
 
 const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) > 0
 
-/** Also of another realm, such as a frame of the page, whose arrays are instances of their own class. */
+/** `instanceof` would reject arrays from another realm, such as an iframe. */
 const isBytes = (value: unknown): value is { buffer: ArrayBuffer; byteOffset: number; length: number } =>
   ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]'

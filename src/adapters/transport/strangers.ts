@@ -1,25 +1,19 @@
-/**
- * Bounds what clients can take from a server before `authorize` has let them in: bytes, and places among its
- * connections.
- */
+/** Limits the bytes and connections of clients that `authorize` has not accepted yet. */
 import type { Duplex } from 'node:stream'
 
 /** One connection of a server. */
 export interface Client {
   /** Without the port. */
   readonly address: string
-  /** Whether it was not let in yet. */
+  /** Returns true until `authorize` has accepted the client. */
   readonly isStranger: () => boolean
   readonly end: (reason: string) => void
 }
 
-/** The longest handshake, and what stands around its parts. */
+/** The longest handshake, including its framing. */
 const strangerBytesMax = 20 * 1024
 
-/**
- * Calls `exceeded` once if a stranger sends more than a handshake has. Counts what comes from the socket, whole
- * messages or not.
- */
+/** Calls `exceeded` once if an unauthorized client sends more than a handshake. Partial messages count too. */
 export function limitStranger(socket: Duplex, isStranger: () => boolean, exceeded: (reason: string) => void): void {
   let bytes = 0
   function count(chunk: Uint8Array): void {
@@ -32,8 +26,8 @@ export function limitStranger(socket: Duplex, isStranger: () => boolean, exceede
 }
 
 /**
- * Returns whether there is room for one more client. Strangers never keep others out: the oldest one gives way, of the
- * address that has the most.
+ * Returns true if one more client fits. At the limit, it evicts the oldest unauthorized client of the address that has
+ * the most of them.
  */
 export function makeRoom(clients: ReadonlySet<Client>, most: number): boolean {
   if (clients.size < most) return true

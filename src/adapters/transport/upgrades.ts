@@ -1,7 +1,7 @@
 /**
- * The upgrades of an HTTP server, shared by all stores that are served on it: one listener, however many there are.
+ * Routes the upgrade requests of an HTTP server to its stores, through one shared listener.
  *
- * Left out: requests of others. Where the application has listeners of its own, they get what is for no store.
+ * Requests that match no store are left to the application's own listeners, if it has any.
  */
 import type { EventEmitter } from 'node:events'
 import { type IncomingMessage, STATUS_CODES } from 'node:http'
@@ -9,25 +9,19 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { subprotocol } from './websocket'
 
-/** One of those that take upgrades. */
+/** A handler for upgrade requests. */
 export interface UpgradeTaker {
-  /** Only requests for this path; undefined for what is for no other path. */
+  /** The path to handle, or undefined for all paths without a handler. */
   readonly path: string | undefined
   /** True if it takes the paths below `path` as well. */
   readonly isPrefix: boolean
   readonly take: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
 }
 
-/**
- * The takers of each server, the newest last: a program that opens a store again may not have closed the one before
- * yet.
- */
+/** The handlers of each server. The last one wins, since a program may reopen a store before it closes the old one. */
 const takersOf = new WeakMap<EventEmitter, readonly UpgradeTaker[]>()
 
-/**
- * Takes the upgrades that are for one taker. Returns a function that ends that; after the last nothing is left on the
- * server.
- */
+/** Adds a handler, and returns a function that removes it. The listener is removed with the last handler. */
 export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => void {
   const before = takersOf.get(server)
   if (before === undefined) server.on('upgrade', upgrade)
@@ -43,9 +37,9 @@ export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => v
   }
 }
 
-/** The listener of every server. What is for nobody is refused, if nobody else listens. */
+/** Dispatches a request. An unmatched one is refused, unless the server has other listeners. */
 function upgrade(this: EventEmitter, request: IncomingMessage, socket: Duplex, head: Buffer): void {
-  // An error that nobody listens to would end the process, and any stranger can cause one.
+  // Any client can cause a socket error, which would crash the process without a listener.
   socket.on('error', ignore)
   const isShared = this.listenerCount('upgrade') > 1
   const taker = takerOf(takersOf.get(this) ?? [], request, isShared)
@@ -59,7 +53,7 @@ function ignore(): void {}
 /** How long other listeners may take to answer a request. */
 const answerMs = 60_000
 
-/** Listeners pass over what is not for them, and a request that is for nobody would keep its connection for ever. */
+/** If all listeners ignore a request, its socket would never close. */
 function endUnanswered(socket: Socket): void {
   const before = socket.bytesWritten
   const timer = setTimeout(() => {
@@ -70,8 +64,8 @@ function endUnanswered(socket: Socket): void {
 }
 
 /**
- * The taker of a path comes first, then that of the longest prefix. One without a path gets the rest; when others
- * listen, too, only what names our subprotocol.
+ * Prefers an exact path, then the longest prefix, then a handler without a path. On a server with other listeners, the
+ * latter gets only requests for our subprotocol.
  */
 function takerOf(
   takers: readonly UpgradeTaker[],

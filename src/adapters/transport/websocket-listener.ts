@@ -74,7 +74,7 @@ export interface WebSocketServerTransport extends Transport {
 export interface Subpaths {
   /** Returns a status that refuses a request, or `trusted` to skip the check of its origin. */
   readonly screen: (request: IncomingMessage) => number | 'trusted' | undefined
-  /** True if a worker of `node:cluster` must not share the port with the others. */
+  /** True if the workers of `node:cluster` must not share the port. */
   readonly isExclusive?: boolean
 }
 
@@ -137,7 +137,7 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
   }
 }
 
-/** By the longest frame that may come. They know no connections, so all stores share them. */
+/** One ws server for each frame size limit. They track no clients, so all stores can share them. */
 const upgraders = new Map<number, WebSocketServer>()
 
 function upgraderFor(frameBytesMax: number): WebSocketServer {
@@ -154,7 +154,7 @@ function upgraderFor(frameBytesMax: number): WebSocketServer {
   return made
 }
 
-/** Ends connections on which no whole request comes. */
+/** Times out connections that never complete a request. */
 const timesOf = (ms: number): ServerOptions => ({
   headersTimeout: ms,
   requestTimeout: ms,
@@ -178,7 +178,7 @@ function untilListening(server: Server): Promise<void> {
   })
 }
 
-/** Connections on which nothing was asked for would keep the server from closing. */
+/** Connections without a request would keep the server from closing. */
 function closed(server: Server): Promise<void> {
   return new Promise(resolve => {
     server.close(() => resolve())
@@ -208,7 +208,7 @@ function acceptClient(
     isOver = true
     clients.delete(client)
     socket.close(codeOf(number) && number, closeReason(reason))
-    // A peer that does not answer the closing would stay for half a minute.
+    // ws would wait 30 seconds for a peer that ignores the close frame.
     setTimeout(() => socket.terminate(), 1000).unref()
     handlers?.closed(reason, codeOf(number))
   }
@@ -220,7 +220,7 @@ function acceptClient(
   })
   socket.on('message', (data: RawData, isBinary: boolean) => {
     if (isOver) return
-    // A copy: what comes from the socket keeps the whole buffer alive that it was read into.
+    // Copied, because the data would keep the socket's whole read buffer alive.
     if (isBinary) handlers?.frame(new Uint8Array(data as Buffer))
     else end('expected binary messages, got text')
   })
@@ -253,8 +253,8 @@ const shortBytes = 1024
 const isBun = 'Bun' in globalThis
 
 /**
- * A whole WebSocket message as a server sends it (RFC 6455, section 5.2), to be written to the socket in one piece. The
- * package ws writes its head and its body apart, which takes as long again.
+ * Builds a server frame (RFC 6455, section 5.2) for a single write. ws writes header and body separately, which takes
+ * twice as long.
  */
 function binaryMessage(body: Uint8Array): Buffer {
   const headBytes = body.length < 126 ? 2 : 4

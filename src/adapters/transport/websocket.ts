@@ -1,10 +1,8 @@
 /**
- * Connects to a WebSocket server, in browsers and on Node from version 22 on; on Node 20 pass the `WebSocket` of the
- * package ws.
+ * The WebSocket client, for browsers and Node 22 or later. On Node 20, pass the `WebSocket` of the package ws.
  *
- * Lost connections are made again, with growing, jittered waits, unless the server says that retrying is useless.
- * Encryption is the `wss:` of the address; what the server learns of the client is its request and its hello. Left out:
- * the server, see `websocket-server.ts`.
+ * It reconnects with backoff and jitter, unless the server's refusal is final. Use a `wss:` address for encryption. The
+ * server learns only the client's HTTP request and handshake.
  */
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
@@ -125,7 +123,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
     },
     async start(host) {
       const attempts = keepConnected(host, url, label, Socket, options)
-      // An address that is asked for may take its time.
+      // `options.url` may be slow, so the start does not wait for it.
       if (options.url === undefined) await attempts.first
       running.add(attempts)
       return async () => {
@@ -137,7 +135,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): WebSocke
 }
 
 interface Attempts {
-  /** Rejects when the address that was given is none. */
+  /** Rejects if the address is invalid. */
   readonly first: Promise<void>
   /** Ends the wait between two attempts. */
   readonly now: () => void
@@ -158,7 +156,7 @@ function keepConnected(
   let hasFailed = false
   let failures = 0
   let timer: ReturnType<typeof setTimeout> | undefined
-  /** Runs between two attempts. */
+  /** The backoff timer. */
   let pause: ReturnType<typeof setTimeout> | undefined
   let socket: FollowedSocket | undefined
 
@@ -170,7 +168,7 @@ function keepConnected(
     pause = setTimeout(attempt, backoffMs(failures, host.random(), options))
   }
 
-  /** An address that never comes must not end the attempts. */
+  /** A `url` callback that never resolves must not stop the retries. */
   function inTime(address: string | Promise<string>): Promise<string> {
     return new Promise<string>((resolve, reject) => {
       timer = setTimeout(() => reject(new Error('no address in time')), options.connectMs ?? connectMsDefault)
@@ -193,19 +191,16 @@ function keepConnected(
         throw new InvariantError(
           'argument',
           `webSocket: expected an address such as "ws://localhost:8080", got ${show(publicAddress(url))}.`,
-          // Its message repeats the address.
+          // The cause's message repeats the address, which may hold a secret.
           publicAddress(url) === url ? cause : undefined,
         )
       }
-      // The address could not be had or is none: nothing was opened, and the next attempt may fare better.
+      // The address is unavailable or invalid. Nothing was opened, and the next attempt may succeed.
       again(0)
     }
   }
 
-  /**
-   * What the browser says is a reason to look, not a proof: a connection that answers stays, and attempts go on in any
-   * case.
-   */
+  /** Browser events are only hints: a responsive connection stays open, and retries continue while offline. */
   function networkChanged(event: NetworkEvent): void {
     if (event !== 'visible') socket?.doubt(event)
     if (event !== 'offline' && !isFinal) now()
@@ -237,14 +232,11 @@ function keepConnected(
 /** A socket, open or not yet. */
 interface FollowedSocket {
   readonly end: (reason: string) => void
-  /**
-   * The network has changed: an open connection is to answer, and an attempt over a network that was not there begins
-   * again.
-   */
+  /** Handles a network change: probes an open connection, or restarts an attempt that began offline. */
   readonly doubt: (event: NetworkEvent) => void
 }
 
-/** Follows one socket to its end. `ended` is called with how long it was open. */
+/** Handles the events of one socket. `ended` receives how long it was open. */
 function followSocket(
   socket: WebSocketLike,
   label: string,
@@ -263,7 +255,7 @@ function followSocket(
     isOver = true
     clearTimeout(giveUp)
     closeSocket(socket, number, reason)
-    // A server that does not answer the closing would hold the process for half a minute.
+    // A server that ignores the close frame would keep the process alive for 30 seconds.
     if (socket.terminate !== undefined) later(() => socket.terminate?.(), 1000)
     handlers?.closed(reason, codeOf(number))
     ended(openedAt === undefined ? 0 : performance.now() - openedAt, codeOf(number))
@@ -317,7 +309,7 @@ function connectionOf(
       tcp?.cork?.()
       return () => tcp?.uncork?.()
     },
-    // Later: who closes may be in the middle of `connected`, and has no handlers yet.
+    // Deferred, because the caller may be inside `connected` and have no handlers yet.
     close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
   }
 }
@@ -326,7 +318,7 @@ function closeSocket(socket: WebSocketLike, code: number, reason: string): void 
   try {
     socket.close(code, closeReason(reason))
   } catch {
-    // It never opened: some implementations refuse that with an error.
+    // Some implementations throw if the socket never opened.
   }
 }
 

@@ -1,6 +1,4 @@
-/**
- * Draws the carets of others over an editor that would take any element inside it for content.
- */
+/** Draws remote carets over an editor that would treat any element inside it as content. */
 
 import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'

@@ -1,10 +1,4 @@
-/**
- * Leads CodeMirror's `undo` and `redo` commands to the history of the store.
- *
- * `basicSetup` always includes `history()`, whose transactions bypass filters. So its state is replaced by one that
- * records nothing. The methods of that state are not public; the replacement inherits from the real one, so a method
- * that it lacks still works.
- */
+/** Redirects CodeMirror's history. */
 
 import { historyField } from '@codemirror/commands'
 import { Annotation, EditorState, type Extension, type StateField, type Transaction } from '@codemirror/state'
@@ -12,7 +6,13 @@ import { Annotation, EditorState, type Extension, type StateField, type Transact
 /** Marks an empty transaction that asks for an undo or a redo. */
 export const historyRequest = /* @__PURE__ */ Annotation.define<'undo' | 'redo'>()
 
-/** Replaces the history while the editor has the field `bound`. */
+/**
+ * Redirects CodeMirror's `undo` and `redo` to the store while the editor has the field `bound`.
+ *
+ * `basicSetup` always includes `history()`, whose transactions bypass filters. So its state is replaced by one that
+ * records nothing. The methods of that state are not public; the replacement inherits from the real one, so a method
+ * that it lacks still works.
+ */
 export function redirectedHistory(bound: StateField<unknown>, can: (direction: 'undo' | 'redo') => boolean): Extension {
   const empty = EditorState.create({ extensions: historyField }).field(historyField) as {
     addChanges(...args: unknown[]): object

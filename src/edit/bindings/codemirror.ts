@@ -33,7 +33,7 @@ export interface CodeMirrorBinding extends Omit<Binding, 'destroy'> {
   readonly extension: Extension
 }
 
-/** Marks a transaction that shows the store, and so is not written to it. */
+/** Marks a transaction that came from the store, and so is not written back. */
 const shows = /* @__PURE__ */ StateEffect.define<EditorUpdate>()
 
 /**

@@ -1,10 +1,11 @@
-/**
- * An element with an EditContext gets no composition events; the context gets them. Only CodeMirror and Monaco use one.
- */
+/** Supports EditContext. */
 
 import { type Listeners, listen } from './listen'
 
-/** Adds the listeners for compositions to an element's EditContext. Returns a function that removes them. */
+/**
+ * Adds composition listeners to an element's EditContext, which receives those events instead of the element. Only
+ * CodeMirror and Monaco use one. Returns an unsubscribe function.
+ */
 export function listenToEditContext(element: HTMLElement, composition: Listeners, onText: () => void): () => void {
   const listeners = { ...composition, textupdate: onText }
   let stopContext: (() => void) | undefined

@@ -1,9 +1,4 @@
-/**
- * Enables Undo and Redo in the browser's menus.
- *
- * A browser offers them only while its own history has a step, and a cancelled undo leaves none to redo. So a hidden
- * element gets one step in each direction. The commands then arrive there, as `beforeinput`.
- */
+/** Enables Undo and Redo in the browser's menus. */
 
 import type { Editable } from '../adapter'
 import { listen } from './listen'
@@ -28,7 +23,12 @@ export function withoutEvents(document: Document, run: () => void): void {
   stop()
 }
 
-/** Puts the steps into `decoy`, and returns the focus and the selection to `element`. */
+/**
+ * Enables Undo and Redo in the browser's menus, and then restores the focus and selection of `element`.
+ *
+ * A browser offers them only while its own history has a step, and a cancelled undo leaves none to redo. So the hidden
+ * `decoy` gets one step in each direction. The commands then arrive there, as `beforeinput`.
+ */
 export function enableEditMenu(element: HTMLElement, decoy: HTMLElement): void {
   const document = element.ownerDocument
   const selection = ((element.getRootNode() as Document).getSelection?.() ?? document.getSelection()) as Selection

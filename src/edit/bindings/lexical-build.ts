@@ -1,5 +1,6 @@
 /**
- * Makes Lexical nodes for stored lines. Every line and character gets a place, whatever nodes the editor has.
+ * Builds Lexical nodes for stored lines, and patches them into the editor. Every line and character is shown, whichever
+ * node types the editor has.
  */
 
 import {

@@ -29,7 +29,7 @@ import { lexicalReader, type Point, type Shown } from './lexical-read'
 export interface LexicalDocument {
   /** The first call replaces what the editor holds. */
   readonly $show: (changes: Changes) => void
-  /** Returns an update that shows edited blocks as others see them, if one is due. */
+  /** Returns an update that redraws edited blocks as other users see them, if one is due. */
   readonly takeRepair: () => (() => void) | undefined
   readonly $edits: (update: UpdateListenerPayload) => Changes
   readonly $positionOf: (...point: Point) => number
@@ -121,7 +121,7 @@ export function lexicalDocument(tag: string): LexicalDocument {
       const [from, to, changed] = changedLines(stored, changes)
       const line = shown[from]
       const parent = line && $getNodeByKey(line.parent)
-      // Whether a line is empty decides if it can be a decorator, and where its cell goes.
+      // Only an empty line can be a decorator, and emptiness also decides where its cell goes.
       const isInline = isPlain
         ? to > from && changed.length > 0
         : isInlineChange(stored, [from, to], changed) && line?.text && changed[0]?.text

@@ -1,7 +1,4 @@
-/**
- * Makes nodes in the editor equal to newly built ones. Nodes that match stay, and with them their keys, DOM and
- * components.
- */
+/** Patches nodes. */
 
 import { $isElementNode, $isTextNode, type ElementNode, type LexicalNode } from 'lexical'
 import { commonItems } from '../blocks-match'
@@ -13,7 +10,10 @@ function $describe(node: LexicalNode): Described {
   return { node, kind: node.getType() + JSON.stringify($propertiesOf(node)), text: node.getTextContent() }
 }
 
-/** Replaces the children `older`, which follow the child `after` or come first. */
+/**
+ * Makes the children `older`, which follow the child `after` or come first, equal to `newer`. Matching nodes stay, with
+ * their keys, DOM and components.
+ */
 export function $patch(
   parent: ElementNode,
   after: LexicalNode | null,

@@ -49,7 +49,7 @@ export interface LexicalReader {
   readonly $pointAt: (line: Place, offset: number) => Point
 }
 
-/** The place of a decorator counts more than its own claim, since editors disagree on whether images are inline. */
+/** A decorator's parent outweighs its own `isInline`, since editors disagree on whether images are inline. */
 function $isBlock(node: LexicalNode | null | undefined): boolean {
   if (!$isDecoratorNode(node)) return $isElementNode(node) && !node.isInline()
   const parent = node.getParentOrThrow()
@@ -96,7 +96,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
       else if (!$isTextNode(node)) line.spans.push({ text: objectUnit, marks: { ...outer, embed: $shapeOf(node) } })
       else
         for (const [i, text] of node.getTextContent().split('\n').entries()) {
-          // Such lines share a place until they are shown again.
+          // Such lines share a location until they are redrawn.
           if (i > 0) begin(line)
           if (text) line.spans.push({ text, marks: { ...outer, ...$marksOf(node) } })
         }

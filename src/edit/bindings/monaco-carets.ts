@@ -13,7 +13,7 @@ interface CaretWidget extends monaco.IContentWidget {
   head: number
 }
 
-/** Returns a function that draws these carets and removes all others. */
+/** Returns a function that replaces the remote carets and selections in an editor. */
 export function caretPainter(
   editor: monaco.ICodeEditor,
   model: monaco.ITextModel,

@@ -45,7 +45,7 @@ export function trackModel(
   let lastEvent = version
   const isReported = (): boolean => version >= model.getVersionId()
 
-  /** Finds the edits by comparing, so that unchanged text keeps the carets and concurrent edits of others. */
+  /** Finds the edits with a diff, so that unchanged text keeps remote carets and concurrent edits. */
   function flush(): void {
     if (isReported()) return
     model.setEOL(lineFeed)
@@ -86,15 +86,15 @@ export function trackModel(
   }
 }
 
-/** Leads all of Monaco's undo commands to the store: each ends in a method of the model. */
+/** Redirects all of Monaco's undo commands to the store: each calls a method of the model. */
 export function redirectHistory(model: monaco.ITextModel, core: Editable): IDisposable {
   const methods = { undo: core.undo, redo: core.redo, canUndo: () => core.can('undo'), canRedo: () => core.can('redo') }
   Object.assign(model, methods)
   return {
     dispose() {
       for (const name in methods) Reflect.deleteProperty(model, name)
-      // Monaco's own steps do not fit the text after edits of others. The public way to clear them, `setValue`, resets
-      // the editor.
+      // Monaco's own undo steps are invalid after remote edits. The only public method that clears them, `setValue`,
+      // resets the editor.
       Reflect.get(model, '_commandManager')?.clear?.()
     },
   }

@@ -18,7 +18,7 @@ export interface Built {
   readonly nodes: Node[]
   /** The stored lines with fillers: one for each line of `nodes`, then those for which the document has no room. */
   readonly lines: Line[]
-  /** What may follow; undefined if lines were left over. */
+  /** The content that may follow; undefined if lines were left over. */
   readonly match: ContentMatch | undefined
 }
 

@@ -17,7 +17,7 @@ import { endOf, lineAround, positionIn, type ShownLine, shownLine, shownLines, u
 import type { Translator } from './prosemirror-schema'
 import { patchBlocks, patchInline, type Range, replace, rewrap } from './prosemirror-steps'
 
-/** Both sides of one editor. */
+/** The stored and the displayed lines of one editor. */
 export interface Mirror {
   /** Returns the changes for a transaction of the user. */
   readonly read: (tr: Transaction) => Changes
@@ -29,8 +29,8 @@ export interface Mirror {
   /** Returns a transaction that shows changes of the store. */
   readonly show: (state: EditorState, changes: Changes) => Transaction
   /**
-   * Shows the blocks that the user edited as others see them; everything if `isForeign`, for a document of unknown
-   * origin.
+   * Redraws the edited blocks as other users see them. With `isForeign`, for a document of unknown origin, redraws
+   * everything.
    */
   readonly settle: (state: EditorState, isForeign: boolean) => Transaction | undefined
   readonly toStored: (position: number) => number
@@ -114,7 +114,7 @@ export function mirror(schema: Translator, content: Changes): Mirror {
         )
       isPatched = tr.doc.content.cut(start, end + growthOf(tr)).eq(wanted)
     } catch {
-      // One large step has no invalid states on the way.
+      // The single replacement below has no invalid intermediate states.
     }
     if (!isPatched) {
       tr = state.tr

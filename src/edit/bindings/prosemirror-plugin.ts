@@ -54,7 +54,7 @@ export function bindingPlugin(
       return {
         update: own.sync,
         destroy() {
-          // ProseMirror destroys and creates all plugin views when its list of plugins is another one.
+          // ProseMirror recreates all plugin views when its list of plugins changes.
           const isKept = view.state.plugins !== plugins || view.props.plugins !== direct
           if (isKept && view.state.plugins.includes(plugin) && view.state.schema === schema) return
           sessions.delete(view)

@@ -203,7 +203,7 @@ export function session(
     } finally {
       replaced = undefined
     }
-    // A filter may stop what this user does, but not what others have done.
+    // A transaction filter may block local edits, but not remote ones.
     if (view.state === state) view.updateState((state as unknown as Unfiltered).applyInner(tr))
   }
 

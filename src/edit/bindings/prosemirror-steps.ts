@@ -9,7 +9,7 @@ import { ReplaceAroundStep, ReplaceStep, type Step, type Transform } from 'prose
 import { commonItems, commonText } from '../blocks-match'
 import { isContainer, unitsOf } from './prosemirror-lines'
 
-/** Blocks at a position. `lineAt` returns the stored line at a position, which tells equal nodes apart. */
+/** Blocks at a position. `lineAt` returns the stored line at a position, which distinguishes equal nodes. */
 export type Side = readonly [content: Fragment, at: number, lineAt: (position: number) => unknown]
 
 /** Two positions. */
@@ -89,7 +89,7 @@ export function rewrap(tr: Transform, at: number, older: Fragment, newer: Fragme
   }
 }
 
-/** Changes blocks. Throws if the schema forbids a state on the way. */
+/** Changes blocks. Throws if the schema forbids an intermediate state. */
 export function patchBlocks(tr: Transform, older: Side, newer: Side): void {
   type Child = { readonly node: Node; readonly at: number; readonly line: unknown }
   const children = ([content, start, lineAt]: Side): Child[] => {

@@ -18,8 +18,8 @@ type Shown = Line & { readonly key: LineBlot; readonly ops: readonly Op[] }
 /** The content of one editor. */
 export interface QuillDocument {
   /**
-   * Applies changes without any event, and returns them as a delta. Without changes, it shows edited blocks as others
-   * see them.
+   * Applies changes without any event, and returns them as a delta. Without changes, it redraws edited blocks as other
+   * users see them.
    */
   readonly show: (changes?: Changes) => Delta | undefined
   /** Returns false if there are edits to fetch. */

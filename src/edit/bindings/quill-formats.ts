@@ -18,7 +18,7 @@ import {
 import { type Line, lineOf, type Span } from '../blocks-lines'
 import { blockPlaceholder, inlinePlaceholder } from './quill-placeholders'
 
-/** What one editor can show. */
+/** The translation for the formats that one editor supports. */
 export interface QuillFormats {
   readonly isMark: (name: string) => boolean
   /** `row` names the table row, if the line is in one. */

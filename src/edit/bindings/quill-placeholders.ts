@@ -1,7 +1,4 @@
-/**
- * Blots for the content of other editors that Quill has no format for. Their value is the stored shape, so it survives
- * cut and paste.
- */
+/** Placeholder blots. */
 
 import type Quill from 'quill'
 import type { Parchment } from 'quill'
@@ -13,7 +10,10 @@ export const inlinePlaceholder = 'meldkit-embed'
 /** The blot for rules, and for images that are blocks. */
 export const blockPlaceholder = 'meldkit-block'
 
-/** Adds both blots to the registry of an editor. */
+/**
+ * Registers blots for content that Quill has no format for. Their value is the stored shape, so it survives cut and
+ * paste.
+ */
 export function registerPlaceholders(quill: Quill): void {
   const library = quill.constructor as typeof Quill
   for (const [name, tag, base] of [

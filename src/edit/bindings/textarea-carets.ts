@@ -6,7 +6,7 @@ import type { CaretRenderer, ShownCaret } from '../carets'
 import { caretElement, selectionColor } from './caret-element'
 import { listen } from './listen'
 
-/** Draws at most once a frame, and only while others have carets in the text. */
+/** Draws at most once a frame, and only while the text has remote carets. */
 export interface CaretMirror {
   readonly draw: (carets: readonly ShownCaret[]) => void
   readonly remove: () => void

@@ -134,8 +134,8 @@ export function bindTextarea(
 }
 
 /**
- * Where letters repeat, the selection tells which are new: an edit starts at the old selection, and ends at the new
- * caret.
+ * Finds the edit between two values. Where characters repeat, the selection decides: an edit starts at the old
+ * selection, and ends at the new caret.
  */
 function replacement(before: string, after: string, start: number, caret: number): Changes {
   const shorter = Math.min(before.length, after.length)

@@ -1,6 +1,4 @@
-/**
- * A hook for data that others must be asked for: strong, quorum and session data.
- */
+/** A hook for reads that need the network: strong, quorum and session data. */
 import { useEffect, useMemo, useState } from 'react'
 import type { Outcome } from '../../core/base/outcome'
 import type { ReachedOptions } from '../../store/receipt'
@@ -70,7 +68,7 @@ interface Question<V> {
   readonly ask: (options: Required<Pick<ReachedOptions, 'signal'>>) => Promise<Outcome<V>>
 }
 
-/** What came of a question: an outcome, or an error. */
+/** The result of a read: an outcome, or an error. */
 interface Answer<V> {
   readonly question: Question<V>
   readonly outcome: Outcome<V> | undefined

@@ -1,6 +1,4 @@
-/**
- * The status of a store in a component: saved, synced, who is there.
- */
+/** Hooks for the status of a store. */
 
 import type { StoreStatus } from '../../store/status/status'
 import type { AnyStatus, WithClientStatus, WithStatus } from '../follow'
