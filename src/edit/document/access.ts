@@ -96,8 +96,8 @@ export function documentIn(
     if ([...inline, ...structure].every(step => 'retain' in step && !step.marks)) return
     const isCurrent = read() === base
     write(repairsOf(read()))
-    // The lines include the repairs of their version. If those are stored by now, the last step removes the second line
-    // feed.
+    // `lines` includes the line feeds that were repaired in its version. If those are stored by now, the last step
+    // removes the duplicates.
     const unrepaired = isCurrent ? [] : model.changes(base, read())
     const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
     write(transformed(again, unrepaired, true))

@@ -1,6 +1,4 @@
-/**
- * Turns two versions of a document, as a format has them, into changes of the stored text.
- */
+/** Turns two versions of a document in an external format, such as HTML, into changes of the stored text. */
 
 import { valuesEqual } from '../../codec/value'
 import { sharedDepth } from '../blocks'
@@ -32,7 +30,7 @@ export function difference(
     linesOf(trees, isCode).map(([line, block]) => ({ ...line, block })),
   ) as [FormatLine[], FormatLine[]]
   const stored = older.map(line => line.key as Line)
-  // The line feed of a filler must be written together with its text.
+  // A filler is a line whose line feed is not stored yet. That must be written together with its text.
   const pairs = commonKeys(older, newer).filter(([i, j]) => !stored[i]?.isFiller || hasSameText(older[i], newer[j]))
   const [inline, structure] = [changeList(), changeList()]
 

@@ -50,7 +50,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
     const printed = (isPlain: boolean): string => {
       const print = (group: readonly Span[]): string => {
         const embeds = group.flatMap(span => readShape(span.marks.embed) ?? []).values()
-        // Escaping depends on the neighbours, so spans that differ only in hidden ways are joined first.
+        // Escaping depends on the neighbours, so spans that differ only in hidden marks are joined first.
         return escapedText(group.map(span => span.text).join('')).replace(/\ufffc/g, (_, at: number, text: string) => {
           const { type, attrs } = embeds.next().value ?? {}
           if (type === 'image') return isPlain ? image(attrs) : imageHtml(attrs)

@@ -10,7 +10,7 @@ import { commonItems } from '../blocks-match'
 import { isCell } from '../blocks-tables'
 import { linesIn, type Tree } from '../blocks-tree'
 
-/** A line as a format has it. `key` is the stored line that it stands for. */
+/** A line in an external format. `key` is the stored line that it corresponds to. */
 export interface FormatLine extends Line {
   key?: Line | undefined
   /** The format leaves this line out. */
@@ -45,7 +45,7 @@ function refined<T>(pairs: readonly Pair[], older: T[], newer: T[], match: (a: T
   return all.slice(0, -1)
 }
 
-/** What a block is compared by. */
+/** The properties by which blocks are compared. */
 interface Summary {
   readonly type: string
   readonly text: string
@@ -156,7 +156,7 @@ export function matched(older: readonly Tree[], newer: readonly Tree[]): Tree[] 
     FormatLine[],
   ]
   refined(commonKeys(a, b), a, b, matchLines)
-  // A hidden block whose container is gone follows the line before it, if that is still there.
+  // A hidden block whose container was removed follows the line before it, if that still exists.
   const kept = new Set(trees.flatMap(linesIn).map(line => line.key))
   const followers = new Map<unknown, Tree[]>()
   let after: Tree[] = []

@@ -10,7 +10,7 @@ import { marksOf } from '../text-model'
 
 type Step = Changes[number]
 
-/** What one side did to one line. */
+/** The steps of one of the two edits that fall on one line. */
 interface LineEdit {
   /** Each line feed is a step of its own. The last step covers the old one. */
   readonly steps: readonly Step[]

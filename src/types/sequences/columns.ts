@@ -1,11 +1,10 @@
 /**
- * A tree of spans as columns of numbers, in document order, and back; where runs hang is not written.
+ * Helpers for encoding a span tree as columns of numbers in document order, without the parent of each run.
  *
- * A run that was inserted between two neighbours hangs on the later one of them. So the order of elements and the order
- * in which runs came about say where each hangs: the Fugue tree is the Cartesian tree of the document. Where
- * concurrency made it otherwise, an exception says so. The order of runs, `ordinals`, is a linear extension of what the
- * tree and the counters of each writer imply; by whom an element was seen is not known here, which costs a few more
- * exceptions.
+ * A run inserted between two neighbours is a child of the newer one. So the document order and the creation order of
+ * runs imply each parent: the Fugue tree is the Cartesian tree of the document. Concurrent edits can break this rule,
+ * and are stored as exceptions. The true creation order is unknown, so a run's *ordinal* comes from a linear extension
+ * of the tree and of each writer's counters. That costs a few more exceptions.
  *
  * Source: Vuillemin, "A Unifying Look at Data Structures" (CACM 1980), section 3: Cartesian trees.
  */
@@ -19,17 +18,17 @@ import type { Content } from './span'
 import { eachSpan, type Node } from './span-tree'
 import type { WriterLog } from './state'
 
-/** Spans in document order, as long as they can be. */
+/** Spans of maximal length in document order, as parallel arrays. */
 export interface Segments<C> {
   readonly runs: Run[]
   readonly offsets: number[]
   readonly lengths: number[]
-  /** 0 for what shows, 1 for a tombstone, 2 for one whose content was dropped. */
+  /** 0 for visible elements, 1 for tombstones, 2 for tombstones without content. */
   readonly kinds: number[]
   readonly contents: (C | null)[][]
 }
 
-/** The spans of a tree, those that go on where another ends as one. */
+/** Merges adjacent spans, so that the encoding does not depend on how the tree happens to be split. */
 export function segmentsOf<C extends Content>(root: Node<C>): Segments<C> {
   const out: Segments<C> = { runs: [], offsets: [], lengths: [], kinds: [], contents: [] }
   let last = -1
@@ -55,12 +54,12 @@ export function segmentsOf<C extends Content>(root: Node<C>): Segments<C> {
   return out
 }
 
-/** All runs in their canonical order: those on which others hang, and earlier ones of a writer, come first. */
+/** Returns all runs in canonical order: each follows its parent and the earlier runs of its writer. */
 export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: ReadonlyMap<Run, number>): Run[] {
   const all: Run[] = []
   eachReplica(writerLogs, writerLog => eachRun(writerLog.runs, run => all.push(run)))
   if (countReplicas(writerLogs) === 1) return all
-  // They ascend by writer and start, and those of one time stay so.
+  // `all` is sorted by writer and start, which breaks ties between equal times.
   const byTime = new Map<number, Run[]>()
   timesOf(all, lengths).forEach((time, i) => {
     const others = byTime.get(time)
@@ -71,13 +70,13 @@ export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: Readonly
 }
 
 /**
- * The time of each run, from 1 on: behind that of its parent element and of all that its writer wrote before. Runs are
- * numbered by where they stand, since there may be one for each of many writers. Without recursion.
+ * Returns a Lamport time for each run, from 1: later than its parent element and all earlier elements of its writer.
+ * Uses an explicit stack, because the tree can be very deep.
  */
 function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float64Array {
   const places = new Map(all.map((run, i) => [run, i]))
   const times = new Float64Array(all.length)
-  /** Those that wait for others. */
+  /** The runs whose dependencies have been pushed. */
   const open = new Set<number>()
   for (let i = 0; i < all.length; i++) {
     const stack = times[i] === 0 ? [i] : []
@@ -90,7 +89,7 @@ function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float6
       const run = all[at] as Run
       const parent = run.parent === rootRun ? -1 : (places.get(run.parent as Run) as number)
       const previous = all[at - 1]?.id === run.id ? at - 1 : -1
-      // A forged history may run in a circle by way of what a writer wrote before; that way is then left out.
+      // A forged history can have a cycle through a writer's previous run. That dependency is then ignored.
       const needsParent = parent >= 0 && times[parent] === 0
       if (needsParent || (previous >= 0 && times[previous] === 0 && !open.has(previous))) {
         open.add(at)
@@ -107,7 +106,7 @@ function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float6
   return times
 }
 
-/** Which element a run hangs on, by the ordinal of its run; -1 for the root. */
+/** The parent element of each run: the ordinal of the parent run (-1 for the root), and the offset in it. */
 export interface Parents {
   readonly runs: Int32Array
   readonly offsets: Int32Array
@@ -132,7 +131,7 @@ export function impliedParents(
   const stack = new Int32Array(length)
   const before = new Int32Array(count)
   let top = 0
-  // The nearest segment on the left of a run that older ordinals own, by a stack of ascending ordinals.
+  // A monotonic stack finds the nearest older segment on the left of each run. The second loop does the right.
   for (let i = 0; i < length; i++) {
     const ordinal = ordinals[i] as number
     while (top > 0 && (ordinals[stack[top - 1] as number] as number) >= ordinal) top--
@@ -157,12 +156,11 @@ export function impliedParents(
   return parents
 }
 
-/** Ids by their place in a sorted list. */
 export function placesOf(ids: readonly ReplicaId[]): ReadonlyMap<ReplicaId, number> {
   return new Map(ids.map((id, i) => [id, i]))
 }
 
-/** The dots of runs, as ranges that do not touch. */
+/** Returns the counters that some runs cover, as maximal ranges. */
 export function insertedBy(index: RunIndex, lengths: ReadonlyMap<Run, number>): Runs {
   const out: number[] = []
   eachRun(index, run => {

@@ -1,9 +1,9 @@
 /**
- * What causal stability allows a sequence to drop: history, and the tombstones that nothing can refer to any more.
+ * Compaction: drops causally stable history, and the tombstones that no future insertion can refer to.
  *
- * A replica that writes later has seen the stable deletions, but may still hold the tombstones, and hang an element on
- * one: on the last of a row, or on the first, as movable lists and older programs do. So both ends of each row of
- * tombstones stay, as does whatever an element that stays hangs on. The others cannot be named again.
+ * A later writer has seen the stable deletions, but may still have the tombstones and use one as a parent. Texts and
+ * lists use the last of consecutive tombstones; movable lists and older programs may use the first. So both ends of
+ * each such range stay, as do the ancestors of all remaining elements.
  */
 
 import {
@@ -31,10 +31,7 @@ import { eachSpan } from './span-tree'
 import type { SequenceState } from './state'
 import { within } from './tombstones'
 
-/**
- * The state without what the stable dots let go, but for the elements `needed`; the same reference when nothing goes.
- * O(n).
- */
+/** Compacts a sequence, but keeps the `needed` elements. Returns `state` itself if nothing is dropped. O(n). */
 export function compactSequence<C extends Content>(
   state: SequenceState<C>,
   horizon: Horizon,
@@ -51,12 +48,12 @@ export function compactSequence<C extends Content>(
       ? emptyContext()
       : droppable(state, stillDeleted(state, deletedUpTo(state, floor), floor), needed)
   raiseFloor(editor, floor)
-  // They have been seen here.
+  // This replica has seen the elements, so their absence is enough to record the drop.
   if (countReplicas(dots) > 0) dropElements(editor, dots, dots, emptyContext())
   return reviveAboveFloor(state, finish(editor))
 }
 
-/** The elements that the deletions up to a floor have deleted. */
+/** Returns the elements that were deleted by dots up to `floor`. */
 export function deletedUpTo<C extends Content>({ writerLogs }: SequenceState<C>, floor: VersionVector): CausalContext {
   let deleted: CollectedDots
   eachReplica(writerLogs, ({ deletes }, by) => {
@@ -66,13 +63,13 @@ export function deletedUpTo<C extends Content>({ writerLogs }: SequenceState<C>,
   return contextOfDots(deleted)
 }
 
-/** Those of the elements that are deleted for all that nothing can hang on from now on. */
+/** Returns the stable tombstones that can never become a parent. */
 function droppable<C extends Content>(
   state: SequenceState<C>,
   stable: CausalContext,
   needed: readonly Dot[],
 ): CausalContext {
-  // How many elements of each run must stay: an element stays with all before it in its chain.
+  // The length of each run's prefix that must stay. An element needs all earlier elements of its run.
   const kept = new Map<Run, number>()
   const keep = (of: Run, length: number): void => {
     let run = of

@@ -1,6 +1,4 @@
-/**
- * What the elements of a sequence hold, and how it is written: units of text, values, or replicated data.
- */
+/** The kinds of content that a sequence can have: UTF-16 units, JSON values or nested CRDTs ("children"). */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -13,18 +11,17 @@ import type { Revivals } from './revival'
 import type { Content, Span } from './span'
 import type { Patch, Pending, SequenceState } from './state'
 
-/** One kind of content. */
+/** The codec and the merge rules for one kind of content. */
 export interface ContentKind<C extends Content> {
-  /** How what elements hold is joined; null where it never changes. */
+  /** Null for text and JSON values, which never change after their insertion. */
   readonly rules: ElementRules<C> | null
-  /** Several contents as one. */
+  /** Concatenates contents. */
   join(contents: readonly C[]): C
   write(writer: Writer, content: C): void
-  /** Reads content of so many elements. */
+  /** Reads the content of exactly `length` elements. */
   read(reader: Reader, length: number): C
 }
 
-/** UTF-16 units. */
 export const textContent: ContentKind<string> = {
   rules: null,
   join: contents => contents.join(''),
@@ -36,7 +33,6 @@ export const textContent: ContentKind<string> = {
   },
 }
 
-/** JSON values. */
 export const valueContent: ContentKind<readonly unknown[]> = {
   rules: null,
   join: contents => contents.flat(1),
@@ -48,14 +44,11 @@ export const valueContent: ContentKind<readonly unknown[]> = {
   },
 }
 
-// What is joined within elements, for lists whose elements hold replicated data; texts and lists of values have no such
-// rules.
-
 /** Collects patches while two versions are walked side by side. */
 export interface PatchCollector<C> {
-  /** Visits elements that the newer version has placed; `b` is null if the reader has not. */
+  /** Visits elements in the newer version's tree. `b` is null if the older tree lacks them. */
   placed(a: Span<C>, from: number, b: Span<C> | null, bFrom: number, length: number): void
-  /** Visits elements that only the reader has placed. */
+  /** Visits elements that only the older tree has. */
   unplaced(span: Span<C>, from: number, to: number): void
   /** Returns all patches, ascending by dot. */
   finish(): readonly Patch[]
@@ -92,7 +85,7 @@ interface PatchSteps<C extends Content> {
   patchesSince(newer: SequenceState<C>, older: SequenceState<C>, gap: Gap): PatchCollector<C>
 }
 
-/** How changes of what elements hold are joined. */
+/** The merge rules for elements that contain nested CRDTs. */
 export interface ElementRules<C extends Content> extends PatchSteps<C> {
   /** The content with a delta joined into one of its entries; the same when it adds nothing. */
   patch(content: C, at: number, delta: unknown, seenByA: Seen, seenByB: Seen): C
@@ -114,7 +107,7 @@ export interface ElementRules<C extends Content> extends PatchSteps<C> {
   readonly nothing: unknown
 }
 
-/** Whether the absence of something on the other side may remove it from this one. */
+/** Returns true if a join may remove entries from one state because the other has seen them and lacks them. */
 export function mayLose(seenByOther: Seen, seenBySide: Seen): boolean {
   return !touchesOnlyNamed(seenByOther) || seenBySide.names === true
 }

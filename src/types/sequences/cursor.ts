@@ -24,7 +24,7 @@ export type Cursor = {
   readonly dot: string | null
 }
 
-/** The cursor at an index. `after` holds on to the element on the left, `before` to the one on the right. O(log n). */
+/** Returns the cursor at an index. `after` sticks to the element on the left, `before` to the right. O(log n). */
 export function cursorOf<C extends Content>(state: SequenceState<C>, index: number, side: Cursor['side']): Cursor {
   const at = side === 'after' ? index - 1 : index
   if (at < 0 || at >= state.root.visible) return { side, dot: null }
@@ -32,12 +32,12 @@ export function cursorOf<C extends Content>(state: SequenceState<C>, index: numb
 }
 
 /**
- * The index at which a cursor stands now; where its element was deleted, that of the gap. Undefined when the state does
- * not have the element: it has not arrived, or a compaction dropped it. O(log n).
+ * Returns the current index of a cursor, even if its element is deleted. Returns undefined if the element has not
+ * arrived, or was dropped by compaction. O(log n).
  */
 export function indexOf<C extends Content>(state: SequenceState<C>, { side, dot: text }: Cursor): number | undefined {
   if (text === null) return side === 'after' ? 0 : state.root.visible
-  // Cursors come from other programs.
+  // Cursors come from peers, so their type cannot be trusted.
   invariant(
     typeof text === 'string',
     'argument',

@@ -1,9 +1,8 @@
 /**
- * A long sequence in parts, each of a bounded number of elements: joined in any order they are the sequence again.
+ * Splits a long sequence into parts of bounded size, which can be joined in any order.
  *
- * A part is a delta like that of an edit, so every release can read it. Elements come by writer and counter, not in
- * document order: what hangs on an element of another writer waits for it. Left out: elements that hold replicated
- * data.
+ * Each part is an ordinary delta, so every release can read it. Elements are sent by writer and counter, not in
+ * document order, so some stay pending at the receiver until their parent arrives. Lists of nested CRDTs are not split.
  */
 
 import { addRange, type CausalContext, emptyContext, joinContexts } from '../../clocks/causal-context'
@@ -23,7 +22,7 @@ import { emptyTree, spanAt } from './span-tree'
 import { makePending, makeState, noWriterLog, type Piece, pieceOf, type SequenceState, type WriterLog } from './state'
 import { eachPart } from './tombstones'
 
-/** Where the next part begins: in the log of a writer, and behind all of them in a pending piece, then in a revival. */
+/** The start of the next part. Writer logs are sent first, then pending pieces, then revivals (undone deletions). */
 interface Place {
   readonly writerLog: number
   readonly counter: number
@@ -33,7 +32,7 @@ interface Place {
 
 const start: Place = { writerLog: 0, counter: 1, piece: 0, offset: 0 }
 
-/** So few elements of each writer are little. */
+/** A sequence counts as tangled if its writers have fewer visible elements than this on average. */
 const tangledMax = 64
 
 /** Splits a text. A unit of text counts as a fraction of a map entry. */
@@ -62,9 +61,7 @@ function cutting(each: number): Cutting {
   }
 }
 
-/**
- * The part that begins at a place, of about `most` elements and deletions, and the place behind it. O(part · log n).
- */
+/** Returns a part of about `most` elements and deletions, and the start of the next one. O(part · log n). */
 function nextPart<C extends Content>(
   state: SequenceState<C>,
   from: Place,
@@ -85,7 +82,7 @@ function nextPart<C extends Content>(
       counter,
       to,
     )
-    // Where counters went to other data, more of them are looked at.
+    // Counters that were used by other fields do not count towards the size.
     left -= found
     counter = isEnd ? 1 : to + 1
     if (isEnd) writerLog++
@@ -105,7 +102,7 @@ function nextPart<C extends Content>(
   const { pieces, ids, values, lost } = taken
   pieces.sort(compareDots)
   const nothing = emptyReplicaMap<never>()
-  // What little else there is comes with the first part.
+  // The remaining metadata is small, and goes with the first part.
   const [gone, dropped, known] = from === start ? [pending.lost, pending.dropped, floor] : [nothing, nothing, nothing]
   const parts = makePending<C>(null, pieces, null, joinContexts(lost, gone), dropped, [])
   const isLast = writerLog === writerLogs.ids.length && piece === loose.length
@@ -115,16 +112,16 @@ function nextPart<C extends Content>(
   ]
 }
 
-/** What a part holds. */
+/** The content collected for a part. */
 interface Taken<C> {
   readonly pieces: Piece<C>[]
-  /** Who deleted something, and what. */
+  /** The writers that have deletions in this part, and their logs. */
   readonly ids: ReplicaId[]
   readonly values: WriterLog[]
   lost: CausalContext
 }
 
-/** Takes what the dots `from … to` of a writer placed and deleted: how much that is, and whether nothing follows. */
+/** Collects the insertions and deletions of a writer's dots `from … to`. `isEnd` means that it has no later ones. */
 function take<C extends Content>(
   taken: Taken<C>,
   editor: Editor<C>,

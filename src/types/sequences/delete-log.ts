@@ -1,9 +1,9 @@
 /**
- * The deletions of one writer, by their dots: the history that time travel and exact deltas read.
+ * The log of one writer's deletions, ordered by dot. Time travel and exact deltas read it.
  *
- * A deletion takes one dot and names a range of one writer's elements. Deletions of single elements by consecutive
- * dots, as backspacing and holding the delete key make them, are one entry with a direction. The last entry stands
- * apart and is replaced when it grows; earlier entries stand in a tree that versions share.
+ * A deletion takes one dot and names a range of one writer's elements. Repeated Backspace or Delete keystrokes are
+ * run-length encoded as one entry with a direction. The last entry is kept separately, so that extending it is cheap.
+ * Earlier entries are in a persistent tree.
  */
 
 import type { Runs } from '../../clocks/causal-context'
@@ -54,12 +54,10 @@ const DeletionRecord = /* @__PURE__ */ withShapeKept(
 
 const none: DeleteLog = { closed: [], last: null }
 
-/** The log without deletions. */
 export function emptyDeleteLog(): DeleteLog {
   return none
 }
 
-/** Makes a deletion; all are made here. */
 export function makeDeletion(
   counter: number,
   dots: number,
@@ -71,12 +69,12 @@ export function makeDeletion(
   return new DeletionRecord(counter, dots, id, from, length, step)
 }
 
-/** A range that one dot deletes. */
+/** Creates the deletion of a range by a single dot. */
 export function deletionOf(counter: number, id: ReplicaId, from: number, length: number): Deletion {
   return new DeletionRecord(counter, 1, id, from, length, 1)
 }
 
-/** The log with the deletion of a dot above all its own. O(1) if the last entry grows, else O(log n). */
+/** Appends a deletion whose dot is above all dots of the log. O(1) if it extends the last entry, else O(log n). */
 export function pushDeletion({ closed, last }: DeleteLog, deletion: Deletion): DeleteLog {
   if (last === null) return { closed, last: deletion }
   const grown = deletion.dots === 1 && deletion.length === 1 ? grow(last, deletion) : null
@@ -87,7 +85,7 @@ export function pushDeletion({ closed, last }: DeleteLog, deletion: Deletion): D
 
 const atEnd = (): number => -1
 
-/** The two as one entry, where the second, of one element, goes on as the first does; else null. */
+/** Extends an entry by the deletion of one element. Returns null unless that is adjacent, in the same direction. */
 export function grow(last: Deletion, next: Deletion): Deletion | null {
   if (last.length !== last.dots || next.counter !== last.counter + last.dots || next.id !== last.id) return null
   const isOnly = last.dots === 1
@@ -101,7 +99,7 @@ export function grow(last: Deletion, next: Deletion): Deletion | null {
 /** The deletions of a log, ascending. */
 export function deletionsOf({ closed, last }: DeleteLog, select?: Selector<Deletion>): Deletion[] {
   const isLast = last !== null && !select?.(last)
-  // An array that grows from nothing has room for many.
+  // Pushing to an empty array would allocate spare capacity.
   if (closed.length === 0) return isLast ? [last] : []
   const found = itemsOf(closed, select)
   if (isLast) found.push(last)
@@ -123,13 +121,13 @@ function reaching(first: number, final: number): Selector<Deletion> {
   return ({ counter, dots }) => (counter + dots <= first ? -1 : Number(counter > final))
 }
 
-/** Those deletions, and parts of them, whose dots lie in a range. O(log n + found). */
+/** Returns the entries, clipped to a range of dots. O(log n + found). */
 export function deletionsWithin(log: DeleteLog, first: number, final: number): Deletion[] {
   if (first > final) return []
   return deletionsOf(log, reaching(first, final)).map(deletion => partOfDeletion(deletion, first, final) as Deletion)
 }
 
-/** The part of an entry whose dots lie in a range; null if none do. */
+/** Clips an entry to a range of dots. Returns null if nothing is left. */
 export function partOfDeletion(deletion: Deletion, first: number, final: number): Deletion | null {
   const { counter, dots, id, from, length, step } = deletion
   const low = Math.max(0, first - counter)
@@ -141,10 +139,10 @@ export function partOfDeletion(deletion: Deletion, first: number, final: number)
   return new DeletionRecord(counter + low, high - low, id, at, high - low, high - low === 1 ? 1 : step)
 }
 
-/** The deletions of `theirs` whose dots `ours` lacks. O(n) at most; what both share by reference costs little. */
+/** Returns the deletions of `theirs` that `ours` lacks. O(n) at most; shared subtrees are skipped. */
 export function missingDeletions(ours: DeleteLog, theirs: DeleteLog): readonly Deletion[] {
   if (theirs.last === null) return []
-  // Most often one deletion comes, and is newer.
+  // Fast path: a single new deletion.
   if (theirs.closed.length === 0 && theirs.last.counter > lastDot(ours)) return [theirs.last]
   const offered = unsharedItems(ours.closed, theirs.closed)
   offered.push(theirs.last)
@@ -165,7 +163,7 @@ export function missingDeletions(ours: DeleteLog, theirs: DeleteLog): readonly D
   return missing
 }
 
-/** The log with deletions that it lacks; dots that it has are left as they are. O(log n). */
+/** Adds a deletion in any order. Dots that the log already has are ignored. O(log n). */
 export function addDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
   // An entry of several dots may have to give its first one to the entry right before it.
   if (deletion.counter > lastDot(log) + Number(deletion.dots > 1)) return pushDeletion(log, deletion)
@@ -192,9 +190,7 @@ function withMissing(log: DeleteLog, deletion: Deletion): DeleteLog {
   return { closed: replaceItems(log.closed, select, entries), last }
 }
 
-/**
- * The log of deletions that ascend, in its one canonical form: entries as long as they can be, from the first dot on.
- */
+/** Builds a log from sorted deletions. It is canonical: entries are extended greedily from the first dot. */
 export function deleteLogOf(deletions: readonly Deletion[]): DeleteLog {
   if (deletions.length === 1) return { closed: none.closed, last: deletions[0] as Deletion }
   const entries: Deletion[] = []
@@ -209,7 +205,8 @@ function logOf(entries: Deletion[]): DeleteLog {
 }
 
 /**
- * An entry that goes on where another ends belongs to that one: the whole, or, in another direction, its first element.
+ * Appends a deletion, merging it into the last entry if possible. If their directions differ, only its first element is
+ * merged.
  */
 export function append(entries: Deletion[], deletion: Deletion): void {
   const last = entries.length === 0 ? undefined : entries[entries.length - 1]
@@ -232,12 +229,12 @@ export function append(entries: Deletion[], deletion: Deletion): void {
   }
 }
 
-/** The log without the deletions of dots up to `floor`; the same reference when it has none. */
+/** Removes the deletions with dots up to `floor`. Returns `log` itself if there are none. */
 export function withoutDeletions(log: DeleteLog, floor: number): DeleteLog {
   return log.last === null || firstDot(log) > floor ? log : logOf(deletionsWithin(log, floor + 1, Infinity))
 }
 
-/** The part of a log whose dots are in some runs. */
+/** Restricts a log to some ranges of dots. */
 export function deleteLogWithin(log: DeleteLog, runs: Runs): DeleteLog {
   const found: Deletion[] = []
   for (let i = 0; i < runs.length; i += 2)

@@ -1,8 +1,8 @@
 /**
- * The deletions of one writer as columns of numbers, and back.
+ * Encodes and decodes one writer's deletions as columns of numbers.
  *
- * The dots of a writer are insertions or deletions, so where the insertions are known, deletions fill the gaps between
- * them: only dots that are neither, those of other parts of a datum, are told, as skipped.
+ * Most dots of a writer insert or delete, so the deletions fill the gaps between the known insertions. Only the dots
+ * that do neither, because they changed something outside this sequence, are stored as skip counts.
  */
 
 import type { Runs } from '../../clocks/causal-context'
@@ -14,10 +14,10 @@ import { packer } from '../../codec/pack'
 import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, makeDeletion } from './delete-log'
 import { runLengthMax } from './run'
 
-/** From how many entries on each column is written, and so packed, apart, behind an empty one. */
+/** From this many entries on, each column is compressed separately. An empty list announces that form. */
 const apartMin = 32
 
-/** Writes the entries of a log; `inserted` are the dots of its writer that the tree holds. */
+/** Writes the entries of a log. `inserted` has the counters of the writer's elements in the tree. */
 export function writeDeletions(writer: Writer, by: ReplicaId, deletions: readonly Deletion[], inserted: Runs): void {
   const only = deletions[0] as Deletion
   if (deletions.length > 1 || only.id !== by || inserted.length > 0) {
@@ -38,7 +38,7 @@ function writeColumns(writer: Writer, by: ReplicaId, deletions: readonly Deletio
   writer.end()
   const width = others.length === 0 ? 3 : 4
   const gaps: GapWalk = { runs: inserted, run: 0, at: 1 }
-  /** Where the last entry of the same `who` began. */
+  /** Positions are relative to the previous entry that deleted elements of the same writer. */
   const starts = new Array<number | undefined>(others.length + 1)
   const numbers = new Array<number>(width * count)
   for (let i = 0; i < count; i++) {
@@ -55,7 +55,7 @@ function writeColumns(writer: Writer, by: ReplicaId, deletions: readonly Deletio
   for (let i = 0; count >= apartMin && i < width; i++) writer.numbers(numbers.slice(i * count, (i + 1) * count), packer)
 }
 
-/** How long an entry is, and whether it is one range, or single elements upwards or downwards. */
+/** Encodes the length and the shape of an entry: one range (0), or single elements upwards (1) or downwards (2). */
 function headOf({ dots, length, step }: Deletion): number {
   return 3 * (length - 1) + (dots === 1 ? 0 : step === 1 ? 1 : 2)
 }
@@ -69,7 +69,7 @@ function otherIds(by: ReplicaId, deletions: readonly Deletion[]): ReplicaId[] {
   return ids.length < 2 ? ids : [...new Set(ids)].sort()
 }
 
-/** Reads a log, trusting nothing. */
+/** Reads and validates a log. */
 export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): DeleteLog {
   const others: ReplicaId[] = reader.list(() => reader.id())
   const width = others.length === 0 ? 3 : 4
@@ -115,10 +115,7 @@ function areMaximal(deletions: readonly Deletion[], log: DeleteLog): boolean {
   return deletionsOf(log).every((entry, i) => entry.dots === deletions[i]?.dots)
 }
 
-/**
- * Returns all columns, one after the other. Few entries are stored like that; an empty list says that each column
- * follows.
- */
+/** Returns all columns concatenated, whichever of the two forms they were stored in. */
 function readColumns(reader: Reader, width: number): readonly number[] {
   let all = reader.numbers(packer)
   let count = all.length / width
@@ -165,7 +162,7 @@ function skippedBefore(walk: GapWalk, counter: number, dots: number): number {
   return skip
 }
 
-/** Returns the first dot of the entry after so many skipped dots, or undefined if it does not fit. */
+/** Returns the first dot of the next entry, or undefined if the entry would overlap inserted dots. */
 function dotAfter(walk: GapWalk, skip: number, dots: number): number | undefined {
   let rest = skip
   let next = passRuns(walk)

@@ -1,8 +1,8 @@
 /**
- * Drops elements that a compaction names: out of the tree, out of what waits, and, unseen, ahead of their arrival.
+ * Removes compacted elements from the tree and the pending parts, and remembers those that have not arrived yet.
  *
- * Whoever compacts says that nothing can hang on them any more. If that is not true, what hangs on them waits for a
- * parent that never comes, on every replica alike.
+ * Compaction assumes that they will never be used as parents. If that is wrong, their children stay pending on every
+ * replica, so replicas still converge.
  */
 
 import {
@@ -29,7 +29,7 @@ import { eachSpan, treeOf } from './span-tree'
 import { makePending, type Patch, type Piece, pieceOf } from './state'
 import { within } from './tombstones'
 
-/** Drops the elements of a context. O(n). */
+/** Drops the elements with these dots. O(n). */
 export function dropElements<C extends Content>(
   editor: Editor<C>,
   dots: CausalContext,
@@ -48,14 +48,14 @@ export function dropElements<C extends Content>(
     isFound ||= left[0] !== span
     for (const part of left) kept.push(part)
   })
-  // What hangs on something dropped, directly or not, has no place.
+  // Descendants of dropped elements leave the tree and become pending.
   for (let before = -1; before !== kept.length; ) {
     before = kept.length
     const stays: Span<C>[] = []
     for (const span of kept) {
       if (hasParentIn(span, cut)) {
         const { run, offset, length } = span
-        // A pending element holds no replicated data: that waits as a patch.
+        // Pending pieces carry no child states. Those are kept as patches.
         orphans.push(pieceOf(span, span.content && rules?.blank(span.length)))
         rules?.keepAsPatches(span, held)
         cut = addRange(cut, run.id, run.start + offset, run.start + offset + length - 1)
@@ -86,7 +86,7 @@ export function dropElements<C extends Content>(
     return left
   })
   pieces.sort(compareDots)
-  // What one of the sides has seen is dropped by its absence.
+  // Only unseen elements need a record. An element that was seen and is absent is known to be dropped.
   const rest = subtractContexts(subtractContexts(joinContexts(dropped, dots), seenByA), seenByB)
   if (!isFound && orphans.length === 0 && sameContexts(rest, dropped)) return
   editor.pending = makePending(
@@ -102,13 +102,13 @@ export function dropElements<C extends Content>(
   )
 }
 
-/** Returns true if the first element of a span hangs on one of these dots. */
+/** Returns true if the parent of a span's first element is among these dots. */
 export function hasParentIn<C extends Content>(span: Span<C>, dots: CausalContext): boolean {
   const { parentId, parentCounter } = pieceOf(span)
   return hasSeen(dots, parentId, parentCounter)
 }
 
-/** The parts of a span that a context does not hold: the span itself if it holds none. */
+/** Returns the parts of a span whose dots are not in `seen`. An unaffected span keeps its identity. */
 export function unseenParts<C extends Content>(span: Span<C>, seen: CausalContext): Span<C>[] {
   return unseen(seen, span.run.id, span.run.start + span.offset, span, partOf)
 }

@@ -1,8 +1,8 @@
 /**
- * The transient builder of a sequence: local edits by index, and what every change of elements rests on.
+ * The transient builder of a sequence state: edits by index, and the primitives that joins use.
  *
- * An editor starts from a state and gives one; in between it is the only thing that changes. With an owner's token it
- * edits the nodes that carry it in place, else it copies each path. Indices count elements that show.
+ * `edit` opens a state and `finish` returns the next one. Nodes that carry the owner token are changed in place; all
+ * other nodes are copied. Indices count visible elements.
  */
 import type { Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -45,7 +45,7 @@ export interface Editor<C extends Content> {
   readonly start: SequenceState<C>
   readonly path: Path<C>
   writerLogs: ReplicaMap<WriterLog>
-  /** Logs that were written to and are not yet in `writerLogs`, when there are several: setting one copies all. */
+  /** Changed logs that are not yet in `writerLogs`. They are batched, because each update copies that map. */
   written: Map<ReplicaId, WriterLog> | null
   /** The log that is being written to, not yet in `writerLogs`. */
   id: ReplicaId | null
@@ -56,7 +56,6 @@ export interface Editor<C extends Content> {
   floor: SequenceState<C>['floor']
 }
 
-/** An editor of a state. */
 export function edit<C extends Content>(state: SequenceState<C>, owner: object | null): Editor<C> {
   const writerLog = noWriterLog()
   return {
@@ -73,7 +72,7 @@ export function edit<C extends Content>(state: SequenceState<C>, owner: object |
   }
 }
 
-/** The state as edited; the one from the start when nothing was. */
+/** Returns the edited state, or the original object if nothing changed. */
 export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   flush(editor)
   const { start, path, writerLogs, pending, floor } = editor
@@ -100,7 +99,7 @@ function lineOf<C extends Content>(editor: Editor<C>, id: ReplicaId): WriterLog 
   return editor.written?.get(id) ?? writerLogOf(editor, id)
 }
 
-/** Puts all logs that were written to back among the others. */
+/** Stores all changed logs in `writerLogs`. */
 export function flush<C extends Content>(editor: Editor<C>): void {
   const { id, writerLog, runs, deletes, written } = editor
   if (written !== null) {
@@ -112,16 +111,15 @@ export function flush<C extends Content>(editor: Editor<C>): void {
   editor.writerLogs = setOf(editor.writerLogs, id, editor.writerLog)
 }
 
-/** The runs of a writer, those that are being added included. */
+/** Returns the runs of a writer, including unflushed ones. */
 export function runsOf<C extends Content>(editor: Editor<C>, id: ReplicaId): RunIndex {
   return editor.id === id ? editor.runs : lineOf(editor, id).runs
 }
 
 /**
- * Inserts elements of `id`, with dots from `counter` on, so that the first gets an index. O(log n).
+ * Inserts elements at an index, with consecutive dots from `counter`. Returns the piece for the delta. O(log n).
  *
- * They go behind the tombstones at that index, so that an undo brings deleted elements back in front of what replaced
- * them. Returns the piece that tells others the parent and the side.
+ * They go after the tombstones at that index, so that an undo restores deleted elements before their replacement.
  *
  * @param index at most the number of elements that show.
  */
@@ -148,7 +146,7 @@ export function insertAtStart<C extends Content>(
   return insertBehind(editor, id, counter, content)
 }
 
-/** Inserts behind the element at which the path points, whether that shows or not. */
+/** Inserts after the element that the path points at, which may be a tombstone. */
 export function insertBehind<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -162,13 +160,13 @@ export function insertBehind<C extends Content>(
 }
 
 /**
- * Makes the span of new elements behind the one at which the path points, in a new run or as the rest of their
- * parent's. That element is the parent unless something hangs right of it already; then the next element is.
+ * Creates the span for an insertion after the path's element. By Fugue's rule, it becomes that element's right child if
+ * there is none yet, and otherwise the next element's left child. It extends the parent's run if it can.
  */
 export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, counter: number, content: C): Span<C> {
   const span = spanAt(path)
   let parent = span.run
-  // Inside a span, the next element of the chain hangs right of it.
+  // Inside a span, the next element is always a right child.
   let offset = span.offset + path.within + 1
   let side = left
   if (path.within + 1 === span.length) {
@@ -200,16 +198,12 @@ function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counte
   return pieceOf(span)
 }
 
-/** Enters a run in the log of its writer. */
 export function addNewRun<C extends Content>(editor: Editor<C>, run: Run): void {
   openWriterLog(editor, run.id)
   editor.runs = addRun(editor.runs, run)
 }
 
-/**
- * Puts a span in the place of the elements `from … to - 1` of the span at the path. It merges with neighbours that it
- * continues.
- */
+/** Replaces the elements `from … to - 1` of the path's span with `fresh`, merging it with adjacent spans. */
 export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: number, to: number = from): void {
   const { spans } = path.nodes[path.depth] as Node<C>
   let start = path.at[path.depth] as number
@@ -231,10 +225,7 @@ export function putSpan<C extends Content>(path: Path<C>, fresh: Span<C>, from: 
   else splice(path, start, end - start, before, middle, after, gained)
 }
 
-/**
- * Deletes `count` elements from an index on; each range of one run takes the next dot of `id`, which `dots` gives.
- * Gives the deletions.
- */
+/** Deletes `count` elements at an index, and returns the deletions. Each affected span takes one dot. */
 export function deleteAt<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -271,15 +262,13 @@ function deleteDots<C extends Content>(
   return deletion
 }
 
-/** Makes elements of the span at the path, which show, tombstones. */
+/** Turns visible elements of the path's span into tombstones, which keep their content if `keeps` is set. */
 export function markDeleted<C extends Content>(path: Path<C>, from: number, length: number, keeps: boolean): void {
   const { content } = spanAt(path)
   replacePart(path, from, length, false, keeps && content !== null ? (content.slice(from, from + length) as C) : null)
 }
 
-/**
- * Sets whether elements of the span at the path show and what they hold. They merge with neighbours where they go on.
- */
+/** Sets the visibility and the content of a part of the path's span. */
 export function replacePart<C extends Content>(
   path: Path<C>,
   from: number,
@@ -291,7 +280,7 @@ export function replacePart<C extends Content>(
   putSpan(path, makeSpan(run, offset + from, length, isLive, content), from, from + length)
 }
 
-/** Whether an element is placed; the editor's path then points at it. */
+/** Points the editor's path at an element. Returns false if it is not in the tree. */
 export function isFound<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
   const run = findRun(runsOf(editor, id), counter)
   return run !== undefined && seekElement(editor.path, run, counter - run.start)

@@ -1,6 +1,4 @@
-/**
- * Time travel: a sequence as it was when just some dots had been seen, and a sequence without its past.
- */
+/** Time travel: reconstructs earlier versions of a sequence, or discards the history that this needs. */
 
 import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '../../clocks/causal-context'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../../clocks/replica-map'
@@ -18,7 +16,7 @@ import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceSt
 import { dotsOfPieces, dotsOfSpans, within } from './tombstones'
 
 /**
- * The state of who has seen just these dots. O(n).
+ * Returns the state of a replica that has seen exactly these dots. O(n).
  *
  * @throws InvariantError `history` when deletions that it needs to undo are not told one by one any more.
  */
@@ -70,19 +68,19 @@ export function sequenceAt<C extends Content>(
   const unseen = subtractContexts(placed, seen)
   if (countReplicas(unseen) > 0) dropElements(editor, unseen, unseen, nothing)
   const { root, writerLogs: left, pending: rest } = finish(editor)
-  // A writer of whom nothing is left has no log.
+  // Canonical states have no empty logs.
   const own = mapReplicas(left, writerLog =>
     writerLog.runs.length === 0 && writerLog.deletes === noWriterLog().deletes ? undefined : writerLog,
   )
   return withRevivals(makeState(root, own, rest, floor), revivalsAt(state, seen))
 }
 
-/** Whether all of a state's past can be told exactly. */
+/** Returns true if no history has been discarded. */
 export function remembersAll<C extends Content>({ floor }: SequenceState<C>): boolean {
   return floor.ids.length === 0
 }
 
-/** The state without deletions told one by one, and without what tombstones hold. O(n). */
+/** Discards the delete logs and the content of tombstones. O(n). */
 export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const deleted = mapReplicas(state.writerLogs, ({ deletes }) =>
     lastDot(deletes) === 0 ? undefined : lastDot(deletes),
@@ -100,8 +98,8 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
 }
 
 /**
- * A floor drops a revocation for a later one of the same deleter. If that would change what shows, the holder takes
- * over its range.
+ * Discarding history keeps only the latest revocation for each deleting writer. If that would change the visible
+ * content, the revocation that provides the content is extended, so that it survives.
  */
 function withLastingHolder<C>(revival: Revival<C>): Revival<C> {
   const holder = holderOf(revival)

@@ -1,10 +1,8 @@
 /**
- * Places pieces that came from elsewhere: finds by element where a piece belongs, whatever was inserted around it
- * since.
+ * Integrates remote insertions ("pieces") into the span tree.
  *
- * There is no scan and no conflict to resolve: an element's address in the Fugue tree says where it stands. One search
- * finds the place; that the parent is there is seen from the neighbours, since what hangs on an element stands beside
- * it.
+ * There is no scan over conflicting items: an element's path in the Fugue tree determines its position, and one search
+ * finds it. The neighbours there reveal whether the parent is present, because a subtree is contiguous.
  */
 import { addNewRun, type Editor, putSpan, runsOf } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
@@ -13,7 +11,9 @@ import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { isEmptyTree, nextSpan, type Path, seekBefore, seekElement, spanAt, treeOf } from './span-tree'
 import { makePiece, type Piece } from './state'
 
-/** Places the elements of a piece that are not placed yet; false when their parent is missing. O(log n · log depth). */
+/**
+ * Inserts the elements of a piece that the tree lacks. Returns false if the parent is missing. O(log n · log depth).
+ */
 export function placePiece<C extends Content>(editor: Editor<C>, piece: Piece<C>): boolean {
   const { id, counter, length, parentId, parentCounter, side } = piece
   if (typeof piece.content !== 'string' && length > spanLengthMax) return placeInParts(editor, piece)
@@ -41,14 +41,14 @@ export function placePiece<C extends Content>(editor: Editor<C>, piece: Piece<C>
   return true
 }
 
-/** A span of many entries would be copied for each change of one of them. */
+/** Keeps array spans short, because changing one entry copies its whole span. */
 function placeInParts<C extends Content>(editor: Editor<C>, piece: Piece<C>): boolean {
   for (let from = 0; from < piece.length; from += spanLengthMax)
     if (!placePiece(editor, partOfPiece(piece, from, Math.min(piece.length, from + spanLengthMax)))) return false
   return true
 }
 
-/** A part of a piece; what is not its start hangs right of the element before. */
+/** Slices a piece. The parent of a later slice is the element before it. */
 export function partOfPiece<C extends Content>(piece: Piece<C>, from: number, to: number): Piece<C> {
   if (from === 0 && to === piece.length) return piece
   const { id, counter, content } = piece
@@ -61,17 +61,14 @@ function spanOf<C extends Content>(run: Run, offset: number, { length, content }
   return makeSpan(run, offset, length, content !== null, content)
 }
 
-/**
- * Places what is new of a piece that begins at element `offset` of a run; false when the element before it is missing.
- */
+/** Adds the missing elements of a piece that starts at `offset` in a known run. Returns false if that leaves a gap. */
 function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: number, piece: Piece<C>): boolean {
   const { path } = editor
   if (offset + piece.length > runLengthMax) return false
   let skip = 0
   let cut = 0
   for (;;) {
-    // The last span that begins at the first new element or before it: it holds it, ends before it, or is of another
-    // run.
+    // Skips the elements that the tree already has, one span at a time.
     const isThere = seekBefore(path, run, offset + skip, 1)
     const span = spanAt(path)
     if (isThere && span.run === run && span.offset + span.length > offset + skip) {
@@ -87,12 +84,12 @@ function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: numbe
   return true
 }
 
-/** Points the path at the span behind whose first elements, so many as it gives, element `offset` of `run` belongs. */
+/** Points the path at the span where a new element belongs. Returns the offset in that span to insert at. */
 export function seekPlace<C extends Content>(path: Path<C>, run: Run, offset: number): number {
   return seekBefore(path, run, offset, 0) ? cutOf(spanAt(path), run, offset) : 0
 }
 
-/** How many elements of a span come before an element; at least one does. */
+/** Counts the elements of a span that precede an element. At least one must. */
 export function cutOf<C>(span: Span<C>, run: Run, offset: number): number {
   const { length } = span
   if (length === 1 || comparePositions(span.run, span.offset + length - 1, run, offset) < 0) return length
@@ -106,9 +103,7 @@ export function cutOf<C>(span: Span<C>, run: Run, offset: number): number {
   return low
 }
 
-/**
- * Whether a parent is placed, seen from the place of a child: then a neighbour is the parent, or hangs on it as well.
- */
+/** Returns true if the parent is in the tree. The neighbour at the insertion point is then in its subtree. */
 function hasParent<C extends Content>(path: Path<C>, cut: number, parent: Run, offset: number, side: 0 | 1): boolean {
   const span = spanAt(path)
   if (side === right) return cut > 0 && hangsOn(parent, offset, right, span.run, span.offset + cut - 1)

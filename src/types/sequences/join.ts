@@ -1,9 +1,9 @@
 /**
- * The join of two sequences: what either side has is there, what either side has deleted does not show.
+ * The join of two sequences: the union of their insertions and of their deletions.
  *
- * Most often one side is a delta of pending parts, which are placed one by one. Two trees are walked side by side, and
- * what only the second has is placed in the first. Facts are only added, so elements need no causal join; only what a
- * compaction has dropped is known by its absence.
+ * Usually `b` is a delta, whose parts are applied one by one. Two full trees are walked in parallel, and the elements
+ * that only `b` has are inserted into `a`. Causal contexts matter only for nested CRDTs and after compaction, where an
+ * element that was seen but is absent has been dropped. `state.ts` defines the parts of a state.
  */
 
 import {
@@ -42,7 +42,7 @@ import { emptyState, goneOf, isPlainlyOther, makePending, noWriterLog, type Piec
 import { dotsOfPieces, dotsOfSpans, type Elements, markAllDeleted, markRangeDeleted } from './tombstones'
 import { adopter, type PairVisitor, walkPair } from './walk'
 
-/** The join; `a` itself when `b` adds nothing. `rules` say what is joined within elements, if anything is. */
+/** Returns `a` itself if `b` adds nothing. `rules` is null unless the elements contain nested CRDTs. */
 export function joinSequences<C extends Content>(
   a: SequenceState<C>,
   b: SequenceState<C>,
@@ -68,7 +68,7 @@ export function joinSequences<C extends Content>(
   return isSame && countReplicas(differingElements(next, a)) === 0 ? a : next
 }
 
-/** The join as if no deletion had been revoked. */
+/** Joins two states as if no deletion had been undone. */
 function joinElements<C extends Content>(
   a: SequenceState<C>,
   b: SequenceState<C>,
@@ -82,7 +82,7 @@ function joinElements<C extends Content>(
   const takesAll = rules === null || !mayLose(seenByA, seenByB)
   if (a === emptyState() && b.pending.dropped.ids.length === 0 && takesAll) return b
   if (isWithin(seenByB, seenByA)) return a
-  // What is written into deleted elements, or removed again, is seen and changes nothing: such a state may be equal.
+  // `b` may have seen more and still equal `a`, as after edits of deleted elements. Then `a` must be returned.
   if (isWithin(seenByA, seenByB) && isPlainlyOther(a, b)) return b
   const edited = rules === null ? null : rules.joinEdits(a, b, seenByA, seenByB, owner)
   if (edited !== null) return edited
@@ -91,15 +91,12 @@ function joinElements<C extends Content>(
   const placed: Elements[] = []
   const missing = joinTrees(editor, a, b, seenByA, seenByB, rules, placed)
   joinParts(editor, b, seenByA, seenByB, rules, placed)
-  // What hangs on them becomes pending, as it does when it arrives in a delta.
+  // Their descendants become pending, as they would if they arrived in a delta.
   if (missing !== undefined) dropElements(editor, missing, missing, emptyContext(), rules)
   return finish(editor)
 }
 
-/**
- * Takes over the deletions and the pending parts of the second, and places what can be placed. `placed` is new in the
- * tree.
- */
+/** Applies the deletions and pending parts of `b`. `placed` lists the elements that were just added to the tree. */
 export function joinParts<C extends Content>(
   editor: Editor<C>,
   b: SequenceState<C>,
@@ -115,7 +112,7 @@ export function joinParts<C extends Content>(
   forgetDropped(editor, b, seenByA, seenByB)
 }
 
-/** A state that was put together of parts without a tree, with everything in its place. */
+/** Normalizes a state that was assembled without a tree, by applying every part that can be applied. */
 export function settled<C extends Content>(parts: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
   const editor = edit<C>(emptyState(), null)
   editor.floor = parts.floor
@@ -123,16 +120,14 @@ export function settled<C extends Content>(parts: SequenceState<C>, rules: Eleme
   return withRevivals(finish(editor), parts.revivals)
 }
 
-/**
- * Whether a side has seen all that the other one has, so that the other adds nothing; an empty context says nothing.
- */
+/** Returns true if `outer` has seen all of `inner`. Empty contexts and those of deltas prove nothing. */
 function isWithin(inner: Seen, outer: Seen): boolean {
   if (countReplicas(inner) === 0 || countReplicas(outer) === 0 || inner.names === true || outer.names === true)
     return false
   return contextLeq(inner, outer)
 }
 
-/** Takes over that deletions up to some dots are not told one by one, and forgets those of its own. */
+/** Discards the log entries, and the deleted content, of all deletions up to a version. */
 export function raiseFloor<C extends Content>(editor: Editor<C>, to: VersionVector): void {
   const floor = joinVersions(editor.floor, to)
   if (floor === editor.floor) return
@@ -147,7 +142,7 @@ export function raiseFloor<C extends Content>(editor: Editor<C>, to: VersionVect
   })
 }
 
-/** Returns the elements that were dropped here, if new ones hang on them. */
+/** Merges the tree of `b`. Returns the elements that `a` has dropped, if new elements have them as parents. */
 function joinTrees<C extends Content>(
   editor: Editor<C>,
   a: SequenceState<C>,
@@ -215,7 +210,7 @@ function joinTrees<C extends Content>(
   return absent.ids.length > 0 ? missingParents(fresh, absent) : undefined
 }
 
-/** Only an undo that is concurrent with a compaction hangs elements on dropped ones. */
+/** Only an undo that is concurrent with a compaction uses dropped elements as parents. */
 function missingParents<C extends Content>(
   fresh: readonly Span<C>[],
   absent: CausalContext,
@@ -224,15 +219,12 @@ function missingParents<C extends Content>(
   return fresh.some(span => unseenParts(span, skipped).some(part => hasParentIn(part, skipped))) ? skipped : undefined
 }
 
-/**
- * The dots that a side has in its tree or has dropped: all that it has seen, but for the elements that wait for their
- * parent.
- */
+/** Returns the seen dots without those of pending pieces. Their elements are either in the tree or dropped. */
 function settledDots<C extends Content>(seen: CausalContext, { pending }: SequenceState<C>): CausalContext {
   return subtractContexts(seen, dotsOfPieces(pending.pieces))
 }
 
-/** Takes the tree of the second as it is: there is nothing to compare it with. */
+/** Fast path for an empty tree: reuses the tree of `b`, and applies the local deletions to it. */
 function takeTree<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
   const { pieces, lost, dropped, patches } = editor.pending
   editor.path.root = b.root
@@ -253,7 +245,7 @@ function markSpanDeleted<C extends Content>(editor: Editor<C>, { run, offset, le
   markRangeDeleted(editor, run.id, run.start + offset, run.start + offset + length - 1, keeps)
 }
 
-/** Places a span whose run is of the family already. */
+/** Inserts a span whose run object has already been translated by `adopter`. */
 function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
   const { path } = editor
   const { run } = span
@@ -262,7 +254,7 @@ function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
   else putSpan(path, span, seekPlace(path, run, span.offset))
 }
 
-/** Takes over the deletions that only the second has, each with its effect. */
+/** Logs and applies the deletions that only `b` has. */
 function joinDeletions<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
   everyDifferentReplica(b.writerLogs, editor.writerLogs, ({ deletes: theirs }, _, by) => {
     if (theirs === noWriterLog().deletes) return true
@@ -324,10 +316,7 @@ function joinPending<C extends Content>(
     dropElements(editor, drops, seenByA, seenByB, rules)
 }
 
-// What it means that a side of a join does not have an element: that it has not seen it, or that a compaction dropped
-// it.
-
-/** Whether a side's absence may mean that a compaction dropped an element. */
+/** Returns true if a state with this context may lack an element because compaction dropped it. */
 function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
   return floor.ids.length > 0 && !touchesOnlyNamed(seen)
 }
@@ -339,8 +328,8 @@ function seenDots<C>(spans: readonly Span<C>[], seen: CausalContext): CausalCont
 }
 
 /**
- * Forgets what is known of elements that a compaction has dropped, once a side has seen them: then their absence says
- * it. Gives the pending parts from the start back where nothing else has come of it.
+ * Removes the records about dropped elements that either state has seen, since their absence now implies the drop.
+ * Restores the original `pending` object if the result equals it.
  */
 function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>, seenByA: Seen, seenByB: Seen): void {
   const { start } = editor

@@ -1,15 +1,13 @@
 /**
- * The longest increasing subsequence: of what stands in another order than before, the most that can stay where it is.
+ * The longest increasing subsequence finds the most items that need not move when a list is reordered.
  *
- * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975). Of equal
- * numbers, at most one is kept.
+ * Source: Fredman, "On computing the length of longest increasing subsequences" (Discrete Mathematics 1975).
  */
 import { countLeading } from '../../core/collections/search'
 
-/** Which of the numbers, by their places, make a longest increasing subsequence. O(n log n). */
+/** Returns the indices of a longest strictly increasing subsequence. O(n log n). */
 export function longestIncreasing(numbers: readonly number[]): ReadonlySet<number> {
-  // The place of the smallest number that ends a subsequence of each length, and what comes before each number in its
-  // own.
+  // `ends[k]` is the index of the smallest end of a subsequence of length k + 1. `before` links to predecessors.
   const ends: number[] = []
   const before: number[] = []
   numbers.forEach((number, place) => {

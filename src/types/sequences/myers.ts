@@ -1,13 +1,13 @@
 /**
- * The shortest edit script between two sequences, as long as it is short: what changed, for plain next values.
+ * Myers' diff with a bounded edit distance.
  *
- * Common ends are cut off first. Of the middle the greedy algorithm finds fewest insertions and deletions, up to a
- * bound; beyond it the whole middle counts as replaced, so the cost stays linear in the length times the bound.
+ * The common prefix and suffix are skipped first. If the rest needs more edits than the bound, it counts as one
+ * replacement, so the cost is O(length · bound).
  *
  * Source: Myers, "An O(ND) Difference Algorithm and Its Variations" (Algorithmica 1986), section 4.
  */
 
-/** `removed` items from `at` on, counted in the old sequence, give way to the new ones from `from` up to `to`. */
+/** Replaces `removed` old items at the index `at` with the new items `from … to - 1`. */
 export interface Replacement {
   readonly at: number
   readonly removed: number
@@ -38,7 +38,7 @@ export function replacements(
   return middle(n, m, (i, j) => isSame(start + i, start + j), start, editsMax) ?? [whole]
 }
 
-/** The script for a middle, or undefined beyond the bound. */
+/** Runs the greedy search. Returns undefined if it exceeds `editsMax`. */
 function middle(
   n: number,
   m: number,
@@ -67,7 +67,7 @@ function at(reach: Int32Array, k: number): number {
   return reach[(k + reach.length) % reach.length] as number
 }
 
-/** Goes the way back from the end and joins steps that touch. */
+/** Backtracks from the end, and merges adjacent edits. */
 function script(trace: readonly Int32Array[], n: number, m: number, edits: number, shift: number): Replacement[] {
   const out: { at: number; removed: number; from: number; to: number }[] = []
   let x = n

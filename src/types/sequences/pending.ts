@@ -1,5 +1,5 @@
 /**
- * What waits: pieces whose parents have not arrived, and what is known of elements that have not.
+ * Out-of-order delivery: buffers insertions ("pieces") until their parent arrives, and deletions until their target.
  */
 
 import { contextsDisjoint, emptyContext, type Runs, rangeContext, subtractContexts } from '../../clocks/causal-context'
@@ -15,7 +15,7 @@ import { isEmptyTree } from './span-tree'
 import { goneOf, makePending, makePiece, type Pending, type Piece, type SequenceState } from './state'
 import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
 
-/** The pending parts with some of them replaced. */
+/** Replaces some of the editor's pending parts. */
 export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
   const { byParent, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
   editor.pending = makePending(byParent, pieces, gone, lost, dropped, patches)
@@ -29,7 +29,7 @@ export function isWaiting<C extends Content>({ pending: { pieces, gone } }: Sequ
   return pieces.length > 0 || (gone !== null && gone.ids.length > 0)
 }
 
-/** Finds out which deleted elements are not placed, where that was not needed before. */
+/** Computes `pending.gone`, which deltas omit, and applies the deletions whose elements are in the tree. */
 export function indexPendingDeletes<C extends Content>(editor: Editor<C>): void {
   const { pending } = editor
   if (pending.gone !== null) return
@@ -40,7 +40,7 @@ export function indexPendingDeletes<C extends Content>(editor: Editor<C>): void 
   markAllDeleted(editor, pending.lost, false)
 }
 
-/** Applies what was known of elements that have just been placed. */
+/** Applies the pending deletions and patches of elements that were just inserted. */
 export function applyPending<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -60,13 +60,13 @@ export function applyPending<C extends Content>(
   if (patches.length > 0) rules?.placePatches(editor, id, from, to)
 }
 
-/** Selects, among disjoint ranges of elements that ascend, those that have one of `from … to`. */
+/** Selects the ranges that overlap `from … to`, in a sorted list of disjoint ranges. */
 export function overlapping(id: ReplicaId, from: number, to: number): Selector<Elements> {
   return each =>
     each.id === id ? (each.counter + each.length <= from ? -1 : Number(each.counter > to)) : each.id < id ? -1 : 1
 }
 
-/** Selects the pieces that hang on the elements `from … to`. */
+/** Selects the pieces whose parent is among the elements `from … to`. */
 function hangingOn(id: ReplicaId, from: number, to: number): Selector<Piece<unknown>> {
   return ({ parentId, parentCounter }) =>
     parentId === id ? (parentCounter < from ? -1 : Number(parentCounter > to)) : parentId < id ? -1 : 1
@@ -80,7 +80,7 @@ function compareParents(a: Piece<unknown>, b: Piece<unknown>): number {
       : 1
 }
 
-/** Keeps a piece that has no place yet; elements that are pending already stay as they are. O(log n). */
+/** Buffers a piece whose parent is missing, except for elements that are already pending. O(log n). */
 export function addPiece<C extends Content>(editor: Editor<C>, piece: Piece<C>): void {
   const { id, counter, length } = piece
   const select = overlapping(id, counter - 1, counter + length)
@@ -138,7 +138,7 @@ function joinPieces<C extends Content>(pieces: readonly Piece<C>[], most: number
   return joined
 }
 
-/** Whether a piece goes on where another ends, so that the two are one. */
+/** Returns true if two pieces can be merged into one. */
 export function continuesPiece(before: Piece<unknown>, next: Piece<unknown>): boolean {
   return (
     next.id === before.id &&
@@ -150,9 +150,7 @@ export function continuesPiece(before: Piece<unknown>, next: Piece<unknown>): bo
   )
 }
 
-/**
- * Places the pending pieces that waited for the `placed` elements, and those that waited for them. O(log n) for each.
- */
+/** Inserts the pending pieces that waited for the `placed` elements, transitively. O(log n) for each. */
 export function placePending<C extends Content>(
   editor: Editor<C>,
   placed: Elements[],
@@ -163,7 +161,7 @@ export function placePending<C extends Content>(
   const { pending } = editor
   if (pending.pieces.length === 0 || (placed.length === 0 && pending === editor.start.pending)) return
   let queue = placed
-  // Without an index, nothing tells that the pieces were tried against this tree.
+  // Without an index, the pieces may never have been tried against this tree, so all are tried.
   if (pending.byParent === null) {
     queue = itemsOf(pending.pieces)
     withPending(editor, { byParent: replaceItems([], () => 0, itemsOf(pending.pieces).sort(compareParents)) })
@@ -181,7 +179,7 @@ export function placePending<C extends Content>(
   }
 }
 
-/** Calls `each` with the two ends of every run. */
+/** Calls `each` with the inclusive ends of every range. */
 export function eachRange(runs: Runs, each: (from: number, to: number) => void): void {
   for (let i = 0; i < runs.length; i += 2) each(runs[i] as number, runs[i + 1] as number)
 }

@@ -1,6 +1,4 @@
-/**
- * Reads the placed part of a sequence: columns into runs, spans and a tree. Linear in the spans.
- */
+/** Decodes and validates the span tree of a sequence, in linear time. `write.ts` describes the format. */
 
 import type { Runs } from '../../clocks/causal-context'
 import { counterMax } from '../../clocks/dot'
@@ -17,11 +15,10 @@ import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { type Node, treeOf } from './span-tree'
 import { noWriterLog, type WriterLog, writerLogOf } from './state'
 
-/** A tree with the runs in it. */
 export interface ReadTree<C> {
   readonly root: Node<C>
   readonly writerLogs: ReplicaMap<WriterLog>
-  /** The dots of a writer that are in it. */
+  /** Returns the counters of a writer's elements in the tree. */
   readonly inserted: (by: ReplicaId) => Runs
 }
 
@@ -31,11 +28,10 @@ interface Segments {
   readonly offsets: number[]
   readonly lengths: number[]
   readonly dead: boolean[]
-  /** By run: how long it is. */
+  /** Indexed by run, unlike the other columns. */
   readonly runLengths: number[]
 }
 
-/** Reads a tree. */
 export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>): ReadTree<C> {
   const ids = reader.list(() => reader.id())
   if (ids.length === 0) reader.refuse('the writers of a tree', 0)
@@ -62,7 +58,7 @@ export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>
       ? oneWriterLog(reader, ids, runs, segments.runLengths)
       : linesOf(reader, ids, writers as readonly number[], runs, lengthsOf())
   const spans = readSpans(reader, kind, segments, runs)
-  // Without exceptions the order is right by its making.
+  // Implied parents always match the document order, so only exceptions can violate it.
   if (exceptions > 0)
     for (let i = 1; i < spans.length; i++) {
       const [a, b] = [spans[i - 1] as Span<C>, spans[i] as Span<C>]
@@ -97,7 +93,7 @@ function readSegments(reader: Reader, tokens: readonly number[], starts: readonl
       const passed = control === 2 ? 0 : (tokens[++i] ?? 0)
       if (control === 3 && passed === 0) reader.refuse('at least one skipped run', passed)
       if (passed >= leftRuns.length) reader.refuse(`at most ${leftRuns.length} runs to resume`, passed)
-      // What stands between two elements of a run hangs on it, so it came later.
+      // Runs between two elements of a run are its descendants, so they must be newer.
       let least = current
       for (let j = 0; j < passed; j++) least = Math.min(least, leftRuns.pop() as number)
       ordinal = leftRuns.pop() as number
@@ -116,7 +112,7 @@ function readSegments(reader: Reader, tokens: readonly number[], starts: readonl
   return { ordinals, offsets, lengths, dead, runLengths }
 }
 
-/** Puts the exceptions into the implied parents; how many there are. */
+/** Overwrites implied parents with the stored exceptions. Returns their number. */
 function readExceptions(reader: Reader, parents: Parents, runLengths: readonly number[]): number {
   const numbers = reader.numbers(packer)
   if (numbers.length % 4 !== 0) reader.refuse('exceptions of four parts', numbers.length)
@@ -260,7 +256,7 @@ function readSpans<C extends Content>(
     const from = at[of] as number
     at[of] = from + length
     const source = of === 0 ? live : of === 1 ? old : null
-    // A span of many entries would be copied for each change of one of them.
+    // Array spans are kept short, because changing one entry copies its whole span.
     const most = typeof live === 'string' || source === null ? length : spanLengthMax
     for (let part = 0; part < length; part += most) {
       const size = Math.min(most, length - part)

@@ -1,6 +1,4 @@
-/**
- * Reads what `write.ts` writes, trusting nothing.
- */
+/** Decodes a sequence from untrusted bytes, and rejects non-canonical ones. `write.ts` describes the format. */
 
 import { sameContexts } from '../../clocks/causal-context'
 import { compareDots, counterMax } from '../../clocks/dot'
@@ -72,7 +70,7 @@ function readParts<C extends Content>(reader: Reader, flags: number, kind: Conte
   const writerLogs = has('deletions')
     ? mapReplicas(deletes, log => ({ runs: noWriterLog().runs, deletes: log }))
     : emptyReplicaMap<WriterLog>()
-  // Most deltas: nothing that could have a place, or an effect on something else.
+  // Fast path for most deltas: they have no part that could be applied to another.
   if ((flags & ~(parts.deletions | parts.pieces)) === 0 && pieces.every(({ parentCounter }) => parentCounter > 0))
     return makeState(emptyTree<C>(), writerLogs, pieces.length === 0 ? noPending<C>() : pendingPieces(pieces), floor)
   const pending = makePending<C>(null, pieces, null, lost, dropped, patches)
@@ -95,7 +93,7 @@ function readParts<C extends Content>(reader: Reader, flags: number, kind: Conte
     kind.rules,
   )
   const state = finish(editor)
-  // What was written was in its place and had its effect: reading it changes nothing more.
+  // In a canonical state, all that can be applied has been. So the join above must not have changed anything.
   const isSettled =
     state.root === start.root &&
     piecesOf(state.pending).length === pieces.length &&
@@ -107,7 +105,7 @@ function readParts<C extends Content>(reader: Reader, flags: number, kind: Conte
   return state
 }
 
-/** An empty part is left out. */
+/** Rejects an empty part, which the canonical form omits. */
 function filled<Value>(reader: Reader, map: ReplicaMap<Value>): ReplicaMap<Value> {
   return countReplicas(map) > 0 ? map : reader.refuse('at least one entry', 0, 'non-canonical')
 }

@@ -1,6 +1,8 @@
 /**
- * The canonical form of revivals: their ranges, each with its revocations unless they are those of the range before,
- * and then all their content in one piece.
+ * Encodes revivals, the records of undone deletions (see `revival.ts`).
+ *
+ * The ranges come first, each with its revocations unless they repeat those of the previous range. All content follows
+ * in one piece.
  */
 import { compareDots, counterMax, type Dot } from '../../clocks/dot'
 import type { Reader, Writer } from '../../codec/format'
@@ -25,7 +27,7 @@ const flags = { lost: 1, repeats: 2 } as const
 
 /** Writes at least one revival. */
 export function writeRevivals<C extends Content>(writer: Writer, revivals: Revivals<C>, kind: ContentKind<C>): void {
-  // Not `writer.list`, which `removal-writer.ts` takes for new elements.
+  // Avoids `writer.list`, which the check for removal-only changes interprets as new elements.
   const rows = <Row extends Dot>(all: readonly Row[], write: (row: Row, i: number) => void): void => {
     writer.beginList(all.length)
     all.forEach((row, i) =>
@@ -56,7 +58,7 @@ export function writeRevivals<C extends Content>(writer: Writer, revivals: Reviv
   kind.write(writer, kind.join(contents.filter(content => content !== null)))
 }
 
-/** Reads revivals and applies them to the rest of the state, trusting nothing. */
+/** Reads and validates revivals, and applies them to the rest of the state. */
 export function readRevivals<C extends Content>(
   reader: Reader,
   state: SequenceState<C>,

@@ -1,8 +1,9 @@
 /**
  * Revivals: the records with which an undo restores deleted elements under their original ids.
  *
- * They map ranges of elements to sets of revocations, and are joined element by element. `revive.ts` applies them to
- * the tree. docs/internals/sequence.md explains the rules.
+ * A *revocation* cancels some deletions of one writer. A *revival* is a range of elements with the same revocations.
+ * Revivals are joined element by element, and `revive.ts` applies them to the tree. The *floor* is the version up to
+ * which delete logs were discarded. docs/internals/sequence.md explains the rules.
  */
 
 import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
@@ -54,10 +55,7 @@ export function isRevoked({ revocations }: Revival<unknown>, { id, counter }: Do
   return revocations.findLast(({ by, last }) => by === id && counter <= last) !== undefined
 }
 
-/**
- * Returns true if a revoked deletion is in no log. Such deletions cannot be told apart, so all of them count as
- * revoked.
- */
+/** Returns true if a revoked deletion is in no log. Such deletions are indistinguishable, so all count as revoked. */
 export function revokesForgotten(revocations: readonly Revocation<unknown>[], floor: VersionVector): boolean {
   return revocations.some(({ by, first }) => first <= (getOf(floor, by) ?? 0))
 }
@@ -67,22 +65,22 @@ export function awaitedBy(revival: Revival<unknown>): Dot[] {
   return revival.revocations.flatMap(({ awaited }) => awaited).filter(dot => !isRevoked(revival, dot))
 }
 
-/** The revocation whose child shows. */
+/** Returns the first revocation that is not ended. Its child is the visible one. */
 export function holderOf<C>(revival: Revival<C> | undefined): Revocation<C> | undefined {
   return revival?.revocations.find(({ isEnded }) => !isEnded)
 }
 
-/** What the elements hold; null if all revocations are ended. */
+/** Returns the restored content; null if all revocations are ended. */
 export function contentOf<C>(revival: Revival<C>): C | null {
   return revival.content ?? holderOf(revival)?.child ?? null
 }
 
-/** The revocations that are not ended yet, ended. */
+/** Returns an ended copy of each open revocation. */
 export function endingsOf<C>({ revocations }: Revival<C>): Revocation<C>[] {
   return revocations.filter(({ isEnded }) => !isEnded).map(each => ({ ...each, isEnded: true, child: null }))
 }
 
-/** The fact that deletes the elements `from … to` of a revival without a dot. */
+/** Returns the record that deletes the restored elements `from … to` again, without a log entry. */
 export function ending<C>(revival: Revival<C>, from: number, to: number): Revival<C> {
   const revocations = endingsOf(revival)
   return { id: revival.id, counter: from, length: to - from + 1, revocations, isLost: true, content: null }
@@ -141,7 +139,7 @@ export function eachRevival<C>(
   )
 }
 
-/** The revivals that are not the same objects in another version. One comparison for each that is. */
+/** Returns the revivals that another version does not share by reference. Each shared one costs one comparison. */
 export function unsharedRevivals<C>(revivals: Revivals<C>, others: Revivals<C>): Revivals<C> {
   let at = 0
   return revivals === others
@@ -183,7 +181,7 @@ export function joinRevivals<C extends Content>(
   return sameRevivals(next, old) ? a : spliced(a, start, start + old.length, next)
 }
 
-/** Leaves out those that a later one replaces in every version above the floor. */
+/** Merges revocations by dot. Drops those that a later one supersedes in every version above the floor. */
 function joinRevocations<C>(all: Revocation<C>[], floor: VersionVector, joinChild: JoinChild<C>): Revocation<C>[] {
   const joined: Revocation<C>[] = []
   const settled = new Map<ReplicaId, number>()
@@ -198,7 +196,7 @@ function joinRevocations<C>(all: Revocation<C>[], floor: VersionVector, joinChil
   return joined.filter(({ by, last }) => last === 0 || last >= (settled.get(by) ?? 0))
 }
 
-/** Makes one of neighbours that say the same. */
+/** Merges adjacent ranges with equal revocations. */
 function merged<C extends Content>(parts: Revivals<C>): Revival<C>[] {
   const rows: [Revival<C>, ...Revival<C>[]][] = []
   for (const part of parts) {
@@ -238,7 +236,7 @@ export function sameItems<Item>(a: readonly Item[], b: readonly Item[], same: (a
   return a.length === b.length && a.every((item, i) => item === b[i] || same(item, b[i] as Item))
 }
 
-/** The revocation of a revival that has a dot. */
+/** Finds a revocation by its dot. */
 export function revocationIn<C>(revival: Revival<C> | undefined, dot: Dot): Revocation<C> | undefined {
   return revival?.revocations.findLast(each => compareDots(each, dot) === 0)
 }

@@ -1,9 +1,8 @@
 /**
- * Applies revivals to the tree.
+ * Applies revivals, the records of undone deletions (see `revival.ts`), to the tree.
  *
- * All other code treats a deletion as final. After it has run, the revived elements that it touched are decided again:
- * one shows if a revocation is not ended and no deletion stands against it. A sequence without revivals never gets
- * here.
+ * All other code treats a deletion as final. Afterwards, the restored elements that it touched are reevaluated here. An
+ * element is visible if it has an open revocation, and all its deletions are revoked.
  */
 import {
   type CausalContext,
@@ -65,7 +64,7 @@ export function eachStanding<C extends Content>(
   })
 }
 
-/** Those of some elements that have a logged deletion, up to `limit` if given, that is not revoked. */
+/** Returns the subset of `elements` with a logged deletion that is not revoked. Ignores dots above `limit`. */
 export function stillDeleted<C extends Content>(
   state: SequenceState<C>,
   elements: CausalContext,
@@ -79,7 +78,7 @@ export function stillDeleted<C extends Content>(
   return contextOfDots(deleted)
 }
 
-/** Gives a state these revivals, and decides the touched elements again. Tombstones without content count as lost. */
+/** Sets the revivals and reevaluates the touched elements. A tombstone without content implies an unlogged deletion. */
 export function revive<C extends Content>(
   state: SequenceState<C>,
   revivals: Revivals<C>,
@@ -97,7 +96,7 @@ export function revive<C extends Content>(
   return decide(state, joinRevivals(revivals, lost, state.floor), touched)
 }
 
-/** Gives a state these revivals, and shows or hides the touched elements as they say. */
+/** Sets the revivals, and shows or hides the touched elements accordingly. */
 export function decide<C extends Content>(
   start: SequenceState<C>,
   revivals: Revivals<C>,
@@ -141,12 +140,11 @@ function put<C extends Content>(
     })
 }
 
-/** The delta that holds nothing but these facts. */
 export function revivalDelta<C extends Content>(revivals: Revivals<C>): SequenceState<C> {
   return withRevivals(emptyState<C>(), revivals)
 }
 
-/** Gives a state facts that ascend, but need not be canonical, in place of its own. */
+/** Replaces the revivals of a state. The new ones must be sorted, but need not be canonical. */
 export function withRevivals<C extends Content>(state: SequenceState<C>, revivals: Revivals<C>): SequenceState<C> {
   return revivals.length === 0 ? state : revive(state, joinRevivals([], revivals, state.floor))
 }
@@ -171,8 +169,8 @@ export function differingElements<C extends Content>(a: SequenceState<C>, b: Seq
 }
 
 /**
- * Finishes `next`, which is `state` with a raised floor. It ends the revocations of `others`, and of the elements that
- * only a forgotten deletion keeps hidden. They would show otherwise.
+ * Completes `next`, which is `state` with discarded history. Ends the revocations of `others`, and of elements that
+ * only a discarded deletion hides, because those would reappear.
  */
 export function reviveAboveFloor<C extends Content>(
   state: SequenceState<C>,
@@ -198,10 +196,7 @@ export function reviveAboveFloor<C extends Content>(
   return withRevivals(next, joinRevivals(revivals, endings, next.floor))
 }
 
-/**
- * The facts that delete, without dots, the revived elements that show or are not placed. Those that are hidden stay as
- * they are.
- */
+/** Returns the records that clear all restored elements that are visible or have not arrived. */
 export function clearedRevivals<C extends Content>(state: SequenceState<C>): Revivals<C> {
   const endings: Revival<C>[] = []
   const editor = edit(state, null)
@@ -224,7 +219,7 @@ export function revivalsAt<C extends Content>({ revivals, floor }: SequenceState
   })
 }
 
-/** The state as it is written: elements whose content is in a revival are tombstones without content. */
+/** Prepares a state for encoding: removes content from the tree if a revival has it too. */
 export function withoutRevivedContent<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const editor = edit(state, {})
   eachDotRange(dotsOfPieces(state.revivals.filter(revival => contentOf(revival) !== null)), (id, from, to) =>

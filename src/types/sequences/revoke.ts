@@ -1,6 +1,4 @@
-/**
- * Makes the revocations of an undo.
- */
+/** Creates the revocations with which an undo cancels deletions. See `revival.ts`. */
 import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
 import { compareDots, type Dot, dotText } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -25,7 +23,7 @@ import type { SequenceState } from './state'
 import { eachPart } from './tombstones'
 import type { ChildUndo } from './undo-copies'
 
-/** A deletion that stands against the elements `counter … to` of a writer. */
+/** A deletion that is still in effect for the elements `counter … to` of a writer. */
 interface Obstacle extends Dot {
   readonly to: number
   readonly deletion: Dot
@@ -61,7 +59,7 @@ export function revoke<C extends Content>(
       const made = { id: scope.writer, counter, ...deletions, awaited, isEnded: false, child: null }
       const isLost = (known?.isLost ?? isBare) && !revokesForgotten([made], state.floor)
       const kept = known ? contentOf(partOfRevival(known, from, to)) : null
-      // What a deleted child held is not stored.
+      // The child of a tombstone is not stored, so it cannot be relied on.
       const isStale = children && !old.isLive
       const content = isLost ? null : ((isStale ? null : partOf(old, from - first, to - first + 1).content) ?? kept)
       const child = children && content ? children.blank(1) : null
@@ -100,8 +98,8 @@ function eachTombstone<C extends Content>(
 }
 
 /**
- * Returns a function that is asked for ascending elements: which deletions stand against one, and up to where that
- * holds.
+ * Returns a lookup of the deletions in effect for an element, and the last counter with the same result. It must be
+ * called in ascending order.
  */
 function obstacleSweep<C extends Content>(
   states: readonly SequenceState<C>[],

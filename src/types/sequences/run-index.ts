@@ -20,7 +20,6 @@ const chunkSize = 512
 const copiedMax = 19
 const none: RunIndex = { full: [], tail: [], length: 0 }
 
-/** The index without runs. */
 export function emptyRunIndex(): RunIndex {
   return none
 }
@@ -39,7 +38,7 @@ export function findRun({ full, tail, length }: RunIndex, counter: number): Run 
   return chunk?.[place(chunk, chunk.length, counter) - 1]
 }
 
-/** The start of the first run behind a counter, or Infinity. O(log n). */
+/** Returns the start of the first run after a counter, or Infinity. O(log n). */
 export function nextStart({ full, tail, length }: RunIndex, counter: number): number {
   const chunk = full[countLeading(full, runs => (runs.at(-1) as Run).start <= counter)]
   if (chunk !== undefined) return (chunk[place(chunk, chunk.length, counter)] as Run).start
@@ -61,7 +60,7 @@ function place(runs: readonly Run[], length: number, counter: number): number {
   return low
 }
 
-/** The index with one run more; it must not be there. O(1) for the newest, else O(chunk). */
+/** Adds a run that the index does not have. O(1) for the newest, else O(chunk). */
 export function addRun(index: RunIndex, run: Run): RunIndex {
   const { full, tail, length } = index
   const last = length === 0 ? undefined : tail[length - 1]
@@ -92,7 +91,7 @@ function inserted(runs: readonly Run[], run: Run): Run[] {
   return runs.toSpliced(place(runs, runs.length, run.start), 0, run)
 }
 
-/** The index of runs that ascend. */
+/** Builds an index from sorted runs. */
 export function runIndexOf(runs: readonly Run[]): RunIndex {
   if (runs.length === 0) return none
   const full: Run[][] = []
@@ -107,7 +106,6 @@ export function eachRun({ full, tail, length }: RunIndex, visit: (run: Run) => v
   for (let i = 0; i < length; i++) visit(tail[i] as Run)
 }
 
-/** How many runs it holds. */
 export function countRuns({ full, length }: RunIndex): number {
   return full.reduce((sum, chunk) => sum + chunk.length, length)
 }

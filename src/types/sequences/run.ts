@@ -36,12 +36,10 @@ export interface Run {
 /** Offsets in a run stay below this; slots are then small integers. */
 export const runLengthMax = 0x7ffffff
 
-/**
- * What hangs on an element behind the rest of its chain has slots from here down: the later element, the earlier slot.
- */
+/** Right children that sort after the rest of their parent's run count down from this slot. See {@link slotOf}. */
 const behindChain = 0x3fffffff
 
-/** The allocator, unseen outside: see `champ.ts` for why it is no literal. */
+/** A class instead of an object literal, for the reason given in `champ.ts`. */
 class RunRecord implements Run {
   constructor(
     readonly id: ReplicaId,
@@ -55,16 +53,15 @@ class RunRecord implements Run {
   ) {}
 }
 
-/** The element before all others, which is never shown: the parent of what is inserted into an empty sequence. */
+/** The invisible root element. It is the parent of an insertion into an empty sequence. */
 export const rootRun: Run = /* @__PURE__ */ sharedBy(
   RunRecord,
   /* @__PURE__ */ new RunRecord('' as ReplicaId, 0, null, 0, right, 0, 0, null),
 )
 
-/** Makes the run that starts at a dot, given where its first element hangs. */
 export function makeRun(id: ReplicaId, start: number, parent: Run, parentOffset: number, side: Side): Run {
   const jump = parent.jump
-  // The root jumps nowhere; a run jumps as far as its parent's two jumps together when these are equal.
+  // Skew-binary rule: if the parent's next two jumps are equally long, this one spans both.
   const next =
     jump !== null && jump.jump !== null && parent.depth - jump.depth === jump.depth - jump.jump.depth
       ? jump.jump
@@ -82,9 +79,10 @@ export function makeRun(id: ReplicaId, start: number, parent: Run, parentOffset:
 }
 
 /**
- * The order of what hangs on one run, as numbers: element `k` itself is `3k + 1`. A left child of it is `3k`. A right
- * child with a dot below that of the next element of the chain is `3k + 2`, one with a dot above it comes behind the
- * rest of the chain, and there the one on the later element first.
+ * Returns the sort key of a child among the elements and children of its parent run. For the parent element `k`:
+ * - a left child is `3k`, and the element itself `3k + 1`;
+ * - a right child with a lower dot than element `k + 1` is `3k + 2`;
+ * - any other right child follows the rest of the run, where the children of later elements come first.
  */
 function slotOf(parent: Run, offset: number, side: Side, id: ReplicaId, start: number): number {
   if (side === left) return 3 * offset
@@ -123,7 +121,7 @@ export function comparePositions(x: Run, i: number, y: Run, j: number): number {
   return a.id === b.id ? a.start - b.start : a.id < b.id ? -1 : 1
 }
 
-/** The ancestor of a run, or the run itself, that has a depth. O(log depth). */
+/** Returns the ancestor at a depth, which may be the run itself. O(log depth). */
 function ancestorAt(of: Run, depth: number): Run {
   let run = of
   while (run.depth > depth) {
@@ -133,14 +131,13 @@ function ancestorAt(of: Run, depth: number): Run {
   return run
 }
 
-/** Whether element `j` of `y` is element `i` of `x`, or hangs below it on a side. O(log depth). */
+/** Returns true if element `j` of `y` is element `i` of `x`, or in its subtree on the given side. O(log depth). */
 export function hangsOn(x: Run, i: number, side: Side, y: Run, j: number): boolean {
   if (x === y) return side === right ? j >= i : j === i
   if (y.depth <= x.depth) return false
   const branch = ancestorAt(y, x.depth + 1)
   if (branch.parent !== x) return false
   if (side === left) return branch.parentOffset === i && branch.side === left
-  // What hangs on a later element of the chain hangs on this one; what hangs left of this one does not hang right of
-  // it.
+  // Later elements of the run are right descendants, and so are all their children.
   return branch.parentOffset > i || (branch.parentOffset === i && branch.side === right)
 }

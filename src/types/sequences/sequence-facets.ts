@@ -8,7 +8,7 @@ import type { Content } from './span'
 import { eachSpan } from './span-tree'
 import type { SequenceState } from './state'
 
-/** Each element that shows, as `why` tells it. */
+/** Implements `why` for texts and lists of values: every visible element is a winner. */
 export function whySequence<C extends Content>(state: SequenceState<C>): ReturnType<Facets<unknown>['why']> {
   const winners: Contribution[] = []
   eachSpan(state.root, ({ run, offset, length, isLive, content }) => {

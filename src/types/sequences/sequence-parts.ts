@@ -1,6 +1,4 @@
-/**
- * All of a sequence's descriptor but its identity, view and mutators, for any kind of content.
- */
+/** The CRDT operations that texts and all lists share. */
 import { type CollectedDots, contextOfDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
 import type { Crdt } from '../contract'
@@ -17,13 +15,11 @@ import { emptyState, goneOf, makePending, makeState, type SequenceState } from '
 import { collectSpan, dotsOfPieces } from './tombstones'
 import { writeSequence } from './write'
 
-/** The parts that all sequences share. */
 export type SequenceParts<C extends Content> = Omit<
   Crdt<SequenceState<C>, unknown, unknown>,
   'tag' | 'version' | 'kind' | 'children' | 'view' | 'edit' | 'facets'
 >
 
-/** The shared parts for one kind of content. */
 export function sequenceParts<C extends Content>(content: ContentKind<C>): SequenceParts<C> {
   const { rules } = content
   return {
@@ -34,17 +30,14 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
     compact: (state, horizon) => compactSequence(state, horizon),
     since: (newer, older, gap) => sequenceSince(newer, older, gap, rules),
     withoutHistory: sequenceWithoutHistory,
-    // What replicated data held is not kept.
+    // Nested CRDTs keep no history, so their lists have no time travel.
     ...(rules === null ? { at: sequenceAt, remembersAll, selects: true } : {}),
     write: (writer, state) => writeSequence(writer, state, content),
     read: reader => readSequence(reader, content),
   }
 }
 
-/**
- * The delta that deletes all that shows, and all that waits to. What a removal of a whole sequence deletes is deleted
- * without dots of its own.
- */
+/** Returns the delta that deletes all visible and pending elements. These deletions take no dots. */
 function clearSequence<C extends Content>(state: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
   let live: CollectedDots
   eachSpan(state.root, span => {

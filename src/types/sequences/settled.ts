@@ -5,7 +5,7 @@ import { hasSeen } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
 import type { Horizon } from '../contract'
 
-/** Returns true if a write is stable, and too old for a change of an offline client to compete with it. */
+/** Returns true if compaction may drop a write: it is stable, and no offline client can still compete with it. */
 export function isSettled(horizon: Horizon, { id, counter, stamp }: Dot & { readonly stamp: number }): boolean {
   return hasSeen(horizon, id, counter) && stamp <= (horizon.keepsAfter ?? stamp)
 }

@@ -1,8 +1,8 @@
 /**
- * What a reader of one version lacks of another, as a delta; and what a compaction may drop.
+ * Computes the delta between two versions of a sequence. The *reader* is the replica that has the older one.
  *
- * Elements come from a walk of the two trees that skips what they share, deletions from the logs by their dots. With
- * `Gap.selects` there is only one version, and the elements are found by their dots too.
+ * Elements come from a walk of both trees that skips shared nodes, and deletions from the logs. With `Gap.selects`
+ * there is only one version, and elements are looked up by dot. `gap.claimed` has the dots that the delta must cover.
  */
 
 import {
@@ -54,7 +54,7 @@ import {
 import { collectSpan, dotsOfPieces, visitPlaced, within } from './tombstones'
 import { adopter, walkPair } from './walk'
 
-/** The part of `newer` that a reader who holds `older` lacks. O(d log n) for what they share. */
+/** Returns the part of `newer` that `older` lacks. O(d log n) for d differences, if they share structure. */
 export function sequenceSince<C extends Content>(
   newer: SequenceState<C>,
   older: SequenceState<C>,
@@ -64,7 +64,7 @@ export function sequenceSince<C extends Content>(
   const { claimed, resend } = gap
   const selects = gap.selects && rules === null
   if (newer === older && !resend && !selects) return emptyState()
-  // Who claims all that there is sends all that there is; what elements hold may tell removals that then are seen.
+  // A delta that covers all dots is the whole state. Nested CRDTs still need their own `since`, for their removals.
   if (
     rules === null &&
     older === emptyState() &&
@@ -80,7 +80,7 @@ export function sequenceSince<C extends Content>(
   const lose = (span: Span<C>, from: number, to: number): void => {
     bare = collectSpan(bare, span, from, to)
   }
-  /** Tells the claimed elements of a part of the newer version. */
+  /** Adds the claimed elements in a part of a span to the delta. */
   const tell = (span: Span<C>, from: number, to: number): void => {
     const first = span.run.start + span.offset
     eachRange(within(claimed, span.run.id, first + from, first + to - 1), (low, high) => {
@@ -98,7 +98,7 @@ export function sequenceSince<C extends Content>(
       {
         onlyA(span, from, to) {
           tell(span, from, to)
-          // What the reader holds pending it may show.
+          // The reader may have these elements pending, and would show them once their parent arrives.
           if (!span.isLive && span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
           children?.placed(span, from, null, 0, to - from)
         },
@@ -109,7 +109,7 @@ export function sequenceSince<C extends Content>(
         both(a, from, b, bFrom, length) {
           if (resend) tell(a, from, from + length)
           if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
-            // A raised floor empties elements by itself, but only those whose deletion the reader has.
+            // A higher floor drops content by itself, but only for deletions that the reader has logged.
             for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
           }
           if (b.isLive) children?.placed(a, from, b, bFrom, length)
@@ -128,29 +128,29 @@ export function sequenceSince<C extends Content>(
   const unknownLost = unknownTo(older, subtractContexts(newer.pending.lost, older.pending.lost), gap, true)
   const lost = joinContexts(contextOfDots(bare), unknownLost)
   let dropped = contextOfDots(absent)
-  // What waits for its parent at the reader is not in its tree.
+  // The walk misses dropped elements that are still pending at the reader.
   if (newer.floor.ids.length > 0) {
     const waiting = dotsOfPieces(unsharedItems(newer.pending.pieces, older.pending.pieces))
     dropped = joinContexts(dropped, visitPlaced(newer, waiting))
   }
   dropped = subtractContexts(dropped, subtractContexts(dropped, gap.seenByNewer))
-  // What is pending there has no place, and is not dropped.
+  // Elements that are pending in `newer` are absent from its tree, but not dropped.
   if (dropped.ids.length > 0) dropped = subtractContexts(dropped, dotsOfPieces(newer.pending.pieces))
   const unknownDropped = unknownTo(older, subtractContexts(newer.pending.dropped, older.pending.dropped), gap, false)
   dropped = joinContexts(dropped, unknownDropped)
-  // What the delta claims and does not have is dropped by that.
+  // A claimed dot without an element already implies the drop.
   dropped = subtractContexts(dropped, claimed)
   const floor = isRaised ? newer.floor : emptyReplicaMap<number>()
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
   const held = selects ? revivalsAt(newer, gap.seenByOlder) : older.revivals
-  // A reader with more history than `older` lacks endings. Without them, the floor would make its deleted elements
-  // show.
+  // A reader with more history than `older` lacks the ended revocations. Without them, the higher floor would make its
+  // deleted elements reappear.
   const revivals = revivalsSince(newer, held, gap, rules, resend || isRaised)
   return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }
 
-/** The revivals that say something new to a reader, with what it lacks of their children. */
+/** Returns the records of undone deletions that the reader lacks, with deltas for their children. */
 function revivalsSince<C extends Content>(
   { revivals, floor }: SequenceState<C>,
   older: Revivals<C>,
@@ -167,7 +167,7 @@ function revivalsSince<C extends Content>(
         repeatsEndings || (floor.ids.length > 0 && revival.revocations.some(ours => !revocationIn(known, ours)))
       const revocations = revival.revocations.flatMap(ours => {
         const theirs = revocationIn(known, ours)
-        // A reader who has ended a revocation, or replaced it, takes nothing for its child.
+        // A reader that has ended or replaced a revocation ignores edits of its child.
         const isOver = theirs?.isEnded ?? hasSeen(gap.seenByOlder, ours.id, ours.counter)
         const delta = ours.child && !isOver ? rules?.since(ours.child, 0, theirs?.child ?? null, 0, gap) : undefined
         const isNews =
@@ -181,10 +181,7 @@ function revivalsSince<C extends Content>(
   return lacking
 }
 
-/**
- * Those of some removed elements that the reader still holds, or may come to hold; `isBare` leaves out its bare
- * tombstones.
- */
+/** Returns the removed elements that the reader has or may still receive. `isBare` skips tombstones without content. */
 function unknownTo<C extends Content>(
   older: SequenceState<C>,
   removed: CausalContext,

@@ -12,7 +12,7 @@ import { sharedBy } from '../../core/base/memo'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
 
-/** A leaf (height 0, with spans) or an inner node (with kids). */
+/** A leaf (height 0, with spans) or an inner node (with child nodes). */
 export interface Node<C> {
   readonly owner: object | null
   readonly height: number
@@ -37,9 +37,9 @@ class NodeRecord<C> implements Node<C> {
   ) {}
 }
 
-/** Most spans of a leaf and kids of an inner node. */
+/** The maximum number of spans or children in a node. */
 const slotsMax = 32
-/** What stays left when the split is at the right edge, so that building from left to right leaves nodes full. */
+/** The size of the left half of a split at the right edge, so that appending leaves nodes well filled. */
 const keptAtEdge = 24
 
 const noKids: readonly Node<never>[] = []
@@ -49,17 +49,15 @@ const blankTree: Node<never> = /* @__PURE__ */ sharedBy(
   /* @__PURE__ */ new NodeRecord<never>(null, 0, noKids, noSpans, 0, rootRun, 0),
 )
 
-/** The tree without spans, one object for all. */
 export function emptyTree<C>(): Node<C> {
   return blankTree
 }
 
-/** Whether a tree has no spans. */
 export function isEmptyTree(root: Node<unknown>): boolean {
   return root.height === 0 && root.spans.length === 0
 }
 
-/** The spans of a leaf, or the kids of an inner node. */
+/** The spans of a leaf, or the children of an inner node. */
 type Slots<C> = (Span<C> | Node<C>)[]
 
 function nodeOf<C>(owner: object | null, height: number, slots: Slots<C>, visible: number): Node<C> {
@@ -95,31 +93,29 @@ function parted<Slot>(slots: readonly Slot[]): Slot[][] {
   )
 }
 
-/** A path from the root to one span, which the searches set and `splice` follows; made once for many edits. */
+/** A reusable, mutable path from the root to one element. The `seek` functions set it, and `splice` follows it. */
 export interface Path<C> {
   root: Node<C>
   /** The builder's token. Inner nodes that carry it have their arrays changed in place. Null copies every array. */
   owner: object | null
-  /** The nodes from the root down to the leaf, and which slot is taken in each. */
+  /** The nodes from the root down to the leaf. `at` has the index taken in each. */
   readonly nodes: Node<C>[]
   readonly at: number[]
   /** How many inner nodes are above the leaf. */
   depth: number
-  /** Which element of the span is meant. */
+  /** The offset of the element in its span. */
   within: number
 }
 
-/** A path at the start of a tree. */
 export function pathIn<C>(root: Node<C>, owner: object | null): Path<C> {
   return { root, owner, nodes: [root, root, root, root], at: [0, 0, 0, 0], depth: 0, within: 0 }
 }
 
-/** The span at which a path points. */
 export function spanAt<C>(path: Path<C>): Span<C> {
   return (path.nodes[path.depth] as Node<C>).spans[path.at[path.depth] as number] as Span<C>
 }
 
-/** The span after it in document order, also where it is in another leaf. */
+/** Returns the span after the path's span, which may be in the next leaf. */
 export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
   const near = (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) + 1]
   if (near !== undefined) return near
@@ -138,8 +134,8 @@ export function firstSpan<C>(of: Node<C>): Span<C> {
 }
 
 /**
- * Puts up to three spans in the place of `drop` spans from the one at which the path points, or from slot `from` of its
- * leaf. `gained` is how many more elements show. At least one span must be left. O(log n) with a fan-out of 32.
+ * Replaces `drop` spans at the index `from` of the path's leaf with one to three spans. `gained` is the change in the
+ * number of visible elements. O(log n).
  */
 export function splice<C>(
   path: Path<C>,
@@ -192,9 +188,7 @@ export function eachSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void
   else for (const kid of node.kids) eachSpan(kid, visit)
 }
 
-// Finds elements in a tree of spans: by index, and by the order of runs.
-
-/** Points a path at the element that shows at an index below `root.visible`. O(log n). */
+/** Points a path at the visible element with an index below `root.visible`. O(log n). */
 export function seekIndex<C>(path: Path<C>, index: number): void {
   const { nodes, at } = path
   let node = path.root
@@ -229,8 +223,8 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
 }
 
 /**
- * Points a path at the last element, tombstones included, in front of the one that shows at an index, or in front of
- * the end. Returns false if there is none. O(log n), however many tombstones there are.
+ * Points a path at the element, possibly a tombstone, directly before the visible one at `index` or before the end.
+ * Returns false if there is none. O(log n), however many tombstones there are.
  */
 export function seekGap<C>(path: Path<C>, index: number): boolean {
   const isInside = index < path.root.visible
@@ -316,7 +310,7 @@ export function seekBefore<C extends Content>(path: Path<C>, run: Run, offset: n
   return low > 0
 }
 
-/** Points a path at an element, if it is placed; `within` is then its place in the span. */
+/** Points a path at an element. Returns false if it is not in the tree. */
 export function seekElement<C extends Content>(path: Path<C>, run: Run, offset: number): boolean {
   if (!seekBefore(path, run, offset, 1)) return false
   const span = spanAt(path)

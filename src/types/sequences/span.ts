@@ -30,22 +30,20 @@ const SpanRecord = /* @__PURE__ */ withShapeKept(
   },
 )
 
-/** Makes a span; all are made here. */
 export function makeSpan<C>(run: Run, offset: number, length: number, isLive: boolean, content: C | null): Span<C> {
   return new SpanRecord(run, offset, length, isLive, content)
 }
 
-/** A part of a span. */
 export function partOf<C extends Content>(span: Span<C>, from: number, to: number): Span<C> {
   if (from === 0 && to === span.length) return span
   const content = span.content === null ? null : (span.content.slice(from, to) as C)
   return new SpanRecord(span.run, span.offset + from, to - from, span.isLive, content)
 }
 
-/** The most entries of a span of an array, which is copied whole when one of them changes. */
+/** The maximum length of an array span, which is copied whenever one entry changes. */
 export const spanLengthMax = 64
 
-/** Whether `next` goes on where `span` ends, so that the two are one. */
+/** Returns true if two adjacent spans can be merged. */
 export function continues(span: Span<unknown>, next: Span<unknown>): boolean {
   return (
     span.run === next.run &&
@@ -56,7 +54,7 @@ export function continues(span: Span<unknown>, next: Span<unknown>): boolean {
   )
 }
 
-/** Two spans of which the second goes on where the first ends, as one. */
+/** Merges two spans for which `continues` holds. */
 export function joined<C extends Content>(span: Span<C>, next: Span<C>): Span<C> {
   return new SpanRecord(
     span.run,
@@ -67,12 +65,11 @@ export function joined<C extends Content>(span: Span<C>, next: Span<C>): Span<C>
   )
 }
 
-/** One content behind another. */
 export function appended<C extends Content>(content: C, more: C): C {
   return (typeof content === 'string' ? content + (more as string) : [...content, ...(more as readonly unknown[])]) as C
 }
 
-/** Several contents, at least one, as one. */
+/** Concatenates at least one string or array. */
 export function concatenated<C extends Content>(contents: readonly C[]): C {
   return (typeof contents[0] === 'string' ? contents.join('') : contents.flat(1)) as Content as C
 }

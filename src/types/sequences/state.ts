@@ -1,9 +1,9 @@
 /**
  * The immutable state of a sequence: the elements in order, a log for each writer, and the pending parts.
  *
- * Placed elements are spans of a tree. A piece is pending until its parent arrives, and a deletion until its elements
- * arrive. The delta of an edit consists of pending parts only. Everything that can be placed is placed, so a state
- * depends only on the set of changes applied.
+ * Each element is identified by a *dot*: its writer and a counter. It is *placed* once it is in the span tree. An
+ * insertion (a *piece*) is pending until its parent arrives, and a deletion until its elements arrive. The delta of an
+ * edit has only pending parts. All that can be placed is placed, so a state depends only on the set of changes applied.
  */
 
 import {
@@ -129,7 +129,6 @@ class PendingRecord<C> implements Pending<C> {
   ) {}
 }
 
-/** Makes pending parts; all are made here. The one object for nothing where there is nothing. */
 export function makePending<C>(
   byParent: Sorted<Piece<C>> | null,
   pieces: Sorted<Piece<C>>,
@@ -151,7 +150,6 @@ export function pendingPieces<C>(pieces: readonly Piece<C>[]): Pending<C> {
   return new PendingRecord<C>(null, pieces, null, nothing, nothing, nothingPending.patches)
 }
 
-/** Makes a state; all are made here. */
 export function makeState<C extends Content>(
   root: Node<C>,
   writerLogs: ReplicaMap<WriterLog>,
@@ -162,7 +160,6 @@ export function makeState<C extends Content>(
   return new StateRecord(root, writerLogs, pending, floor, revivals)
 }
 
-/** Makes a piece; all are made here. */
 export function makePiece<C>(
   id: ReplicaId,
   counter: number,
@@ -196,7 +193,6 @@ const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
   /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing),
 )
 
-/** The log of a writer that did nothing. */
 export function noWriterLog(): WriterLog {
   return emptyWriterLog
 }
@@ -206,17 +202,16 @@ export function writerLogOf({ writerLogs }: Pick<SequenceState, 'writerLogs'>, i
   return getOf(writerLogs, id) ?? emptyWriterLog
 }
 
-/** Nothing pending. */
 export function noPending<C>(): Pending<C> {
   return nothingPending
 }
 
-/** The state of who has seen nothing, one object for all. */
+/** Returns the shared empty state, which is compared by identity. */
 export function emptyState<C extends Content>(): SequenceState<C> {
   return bottom
 }
 
-/** The state, or the one empty one. */
+/** Like `makeState`, but returns the shared empty state if all parts are empty. */
 export function settledState<C extends Content>(
   root: Node<C>,
   writerLogs: ReplicaMap<WriterLog>,
@@ -229,7 +224,7 @@ export function settledState<C extends Content>(
   return isEmpty && revivals.length === 0 ? bottom : makeState(root, writerLogs, pending, floor, revivals)
 }
 
-/** Whether the second of two states has something that the first has not, as far as a look at their sizes tells. */
+/** Returns true if sizes alone prove that `b` differs from `a`. False proves nothing. */
 export function isPlainlyOther<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): boolean {
   if (a.root.visible !== b.root.visible) return true
   return !everyDifferentReplica(b.writerLogs, a.writerLogs, ({ runs, deletes }, ours = emptyWriterLog) => {
@@ -237,7 +232,7 @@ export function isPlainlyOther<C extends Content>(a: SequenceState<C>, b: Sequen
   })
 }
 
-/** The elements that a state's deletions name and that are not placed in it. */
+/** Returns the deleted elements that are not in the tree. */
 export function goneOf<C extends Content>({
   pending,
   writerLogs,
@@ -250,15 +245,13 @@ export function goneOf<C extends Content>({
   return joinContexts(pending.lost, contextOfDots(gone))
 }
 
-// The deltas of local edits: pending parts only.
-
 /** The delta of an insertion. */
 export function insertDelta<C extends Content>(piece: Piece<C>): SequenceState<C> {
   if (piece.parentCounter === 0) return rootDelta(piece)
   return makeState<C>(emptyTree(), nothing, pendingPieces([piece]), nothing)
 }
 
-/** What hangs on the root has its place everywhere. */
+/** A child of the root is never pending, so its delta has a tree. */
 function rootDelta<C extends Content>({ id, counter, side, content }: Piece<C>): SequenceState<C> {
   const run = makeRun(id, counter, rootRun, 0, side)
   const writerLog: WriterLog = { runs: addRun(emptyRunIndex(), run), deletes: emptyDeleteLog() }

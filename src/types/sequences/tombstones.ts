@@ -1,6 +1,4 @@
-/**
- * Deletes by element: tombstones where the elements are placed, a note where they are not.
- */
+/** Finds and deletes elements by their dots. A deletion of elements that have not arrived stays pending. */
 
 import {
   addRange,
@@ -24,7 +22,7 @@ import type { Content, Span } from './span'
 import { isEmptyTree, seekElement, spanAt } from './span-tree'
 import { makePending, type Patch, type Piece, type SequenceState } from './state'
 
-/** Deletes the elements `from … to` of a writer, wherever they are; `keeps` what they held for time travel. */
+/** Deletes the elements `from … to` of a writer. With `keeps`, the tombstones keep their content for time travel. */
 export function markRangeDeleted<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
@@ -48,8 +46,8 @@ export function markRangeDeleted<C extends Content>(
 }
 
 /**
- * Goes through the elements `from … to` of a writer: `placed` is called with the path at each part that is placed in
- * one span, `absent` with the two ends of what is not.
+ * Visits a writer's elements `from … to`. Calls `placed` for each part of a span, with the editor's path pointing at
+ * it, and `absent` for each range that is not in the tree.
  */
 export function eachPart<C extends Content>(
   editor: Editor<C>,
@@ -75,7 +73,6 @@ export function eachPart<C extends Content>(
   }
 }
 
-/** Deletes all elements of a context. */
 export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
   eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
 }
@@ -90,7 +87,7 @@ function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: num
   editor.pending = makePending(byParent, pieces, next, nextLost, dropped, left)
 }
 
-/** Returns the patches of the elements `from … to`, and the others: `patches` itself if that is all of them. */
+/** Partitions patches by the range `from … to`. The second result is `patches` itself if none is in the range. */
 export function patchesWithin(
   patches: readonly Patch[],
   id: ReplicaId,
@@ -105,7 +102,6 @@ export function patchesWithin(
 /** Consecutive elements of one writer. */
 export type Elements = Pick<Piece<unknown>, 'id' | 'counter' | 'length'>
 
-/** The dots of pieces. */
 export function dotsOfPieces(pieces: Sorted<Elements>): CausalContext {
   let dots: CollectedDots
   for (const { id, counter, length } of itemsOf(pieces)) dots = collectDot(dots, id, counter, counter + length - 1)
@@ -128,9 +124,7 @@ export function collectSpan(
   return collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
 }
 
-/**
- * Visits those of some elements that are in the tree, as the part of a span from `from` up to `to`. Returns the others.
- */
+/** Visits the elements that are in the tree, as parts of spans. Returns the missing ones. */
 export function visitPlaced<C extends Content>(
   state: SequenceState<C>,
   elements: CausalContext,
@@ -154,7 +148,7 @@ export function visitPlaced<C extends Content>(
   return contextOfDots(dots)
 }
 
-/** The runs of dots of one writer in a context, within a range. */
+/** Returns a writer's counter ranges in a context, clipped to `from … to`. */
 export function within(context: CausalContext, id: ReplicaId, from: number, to: number): Runs {
   const runs: number[] = []
   const all = getOf(context, id) ?? runs

@@ -1,6 +1,6 @@
 /**
- * Brings back, as copies under fresh dots, elements whose tombstones are not there: a compaction has dropped them, or
- * the whole sequence is being copied to another place.
+ * An element without a tombstone is restored as a copy with a new dot. That happens after compaction, and when the
+ * whole sequence is being copied.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
@@ -12,15 +12,15 @@ import { eachSpan, spanAt } from './span-tree'
 import { insertDelta, type SequenceState } from './state'
 import { visitPlaced, within } from './tombstones'
 
-/** What undo needs of elements that hold replicated data. `dot` is an element of the change, `now` its present name. */
+/** The hooks for undoing nested CRDTs. `dot` is an element's id in the change, and `now` its current id. */
 export interface ChildUndo<C> {
-  /** So many entries that hold nothing. */
+  /** Returns `length` empty children. */
   blank(length: number): C
-  /** Undoes what the change made of an element. */
+  /** Undoes the change's edits of an element. */
   edited(dot: Dot, now: Dot | undefined): void
-  /** Undoes what the change wrote into an element that it inserted, and tells whether anything is left. */
+  /** Undoes the content of an element that the change inserted. Returns true if the element must stay. */
   inserted(dot: Dot, now: Dot): boolean
-  /** Writes what a deleted element held into an empty one. */
+  /** Copies the child of a deleted element into an empty one. */
   brought(now: Dot, old: unknown): void
 }
 
@@ -35,10 +35,7 @@ export function presentName<C extends Content>(state: SequenceState<C>, dot: Dot
   return isFound(editor, copy) ? copy : undefined
 }
 
-/**
- * Copies those of some elements of `before` that are absent, each behind its nearest predecessor that is not. O(n) if
- * any is.
- */
+/** Copies the absent ones among `elements` from `before`, each after its nearest surviving predecessor. O(n) if any. */
 export function copyAbsent<C extends Content>(
   scope: Scope<SequenceState<C>>,
   before: SequenceState<C>,

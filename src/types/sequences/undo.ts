@@ -1,8 +1,8 @@
 /**
- * Undoes a change of a sequence: deletes what it inserted or revived, and revokes its deletions.
+ * Undoes a change of a sequence: deletes the elements that it inserted or restored, and revokes its deletions.
  *
  * Both are recorded even where another writer's deletion hides the effect, since that one may be undone later. The cost
- * is per range of elements. Elements that this sequence does not have are left to `undo-copies.ts`.
+ * is per range of elements.
  */
 import {
   type CausalContext,
@@ -29,7 +29,7 @@ import { collectSpan, dotsOfPieces, eachPart } from './tombstones'
 import { type ChildUndo, type Copy, copyAbsent, presentName } from './undo-copies'
 import { adopter, walkPair } from './walk'
 
-/** The `inverse` of all sequences. Returns the ranges that came back as copies. */
+/** The `inverse` of all sequences. Returns the ranges that were restored as copies. */
 export function restoreSequence<C extends Content>(
   scope: Scope<SequenceState<C>>,
   before: SequenceState<C>,
@@ -54,7 +54,7 @@ export function restoreSequence<C extends Content>(
     },
   })
   const vanished = contextOfDots(hidden)
-  // What the change both revived and deleted is as it was.
+  // Elements that the change both restored and deleted need no undo.
   const revived = revivedBetween(before, after)
   let added = joinContexts(contextOfDots(shown), revived)
   let cleared = vanished
@@ -83,7 +83,7 @@ function revivedBetween<C extends Content>(before: SequenceState<C>, after: Sequ
   return contextOfDots(found)
 }
 
-/** Deletes elements, or their copies, unless a deletion by this writer stands. */
+/** Deletes elements, or their copies, unless this writer's own deletion is already in effect. */
 function deleteElements<C extends Content>(
   scope: Scope<SequenceState<C>>,
   elements: CausalContext,

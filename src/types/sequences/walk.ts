@@ -1,9 +1,8 @@
 /**
- * Walks two sequences at once in their common order and tells what only one of them has.
+ * Diffs two span trees by walking both in document order.
  *
- * Nodes that both share by reference are skipped, so versions that differ in d places are compared in O(d log n). The
- * second sequence may come from elsewhere and share nothing: its runs are then looked up among those of the first, and
- * made anew below them where they are missing, since order is a matter of run objects of one family.
+ * Shared nodes are skipped, so d differences cost O(d log n). Positions can only be compared between run objects of one
+ * Fugue tree, so the runs of the second state are translated to those of the first.
  */
 import { getOf, type ReplicaMap } from '../../clocks/replica-map'
 import { cutOf } from './integrate'
@@ -13,15 +12,15 @@ import { type Content, makeSpan, type Span } from './span'
 import { isEmptyTree, type Node } from './span-tree'
 import type { SequenceState, WriterLog } from './state'
 
-/** What is done with each part; ranges are counted in elements of the span. */
+/** The callbacks of a diff. Ranges are offsets in the span. */
 export interface PairVisitor<C> {
   /** A part that only the first has. */
   onlyA(span: Span<C>, from: number, to: number): void
-  /** A part that only the second has; `run` is its run in the family of the first. */
+  /** A part that only the second has. `run` is its run, translated to the first state. */
   onlyB(span: Span<C>, from: number, to: number, run: Run): void
   /** Elements that both have, in spans that are not the same object. */
   both(a: Span<C>, from: number, b: Span<C>, bFrom: number, length: number): void
-  /** Elements that show in both and are skipped. */
+  /** Reports the number of visible elements in a skipped, shared part. */
   same?(visible: number): void
 }
 
@@ -35,10 +34,10 @@ interface Cursor<C> {
   from: number
 }
 
-/** Finds the run of the first family that is the same as one of the second. */
+/** Translates a run of the second state to the first. */
 export type Adopt = (run: Run) => Run
 
-/** A function that finds or makes runs in the family of `writerLogs`. */
+/** Returns a function that finds the equal run in `writerLogs`, or creates one with translated ancestors. */
 export function adopter(writerLogs: ReplicaMap<WriterLog>): Adopt {
   const made = new Map<Run, Run>()
   const known = (run: Run): Run | undefined => {
@@ -73,7 +72,7 @@ export function adopter(writerLogs: ReplicaMap<WriterLog>): Adopt {
   }
 }
 
-/** Walks the trees of two states; with `skips` false also through what they share. */
+/** Walks the trees of two states. If `skips` is false, shared parts are visited too. */
 export function walkPair<C extends Content>(
   a: SequenceState<C>,
   b: SequenceState<C>,
@@ -111,7 +110,7 @@ export function walkPair<C extends Content>(
       continue
     }
     if (x.node !== null) {
-      // A node against a span: what comes before the node is told without entering it.
+      // Elements before the node are visited without entering it, because it may still turn out to be shared.
       const span = y.span as Span<C>
       const run = adopt(span.run)
       const cut = elementsBefore(run, span, y.from, x.node.run, x.node.offset)
@@ -136,7 +135,7 @@ export function walkPair<C extends Content>(
   }
 }
 
-/** Two spans: tells the part of either that comes first, or that is in both. */
+/** With both cursors in spans, visits the part that comes first or that both have. */
 function step<C extends Content>(
   x: Cursor<C>,
   y: Cursor<C>,
@@ -168,7 +167,7 @@ function step<C extends Content>(
   }
 }
 
-/** How many elements of a span, from one on, come before an element; `run` is the span's in the family of the other. */
+/** Counts the elements of a span, starting at `from`, that precede an element. `run` is the span's translated run. */
 function elementsBefore<C>(run: Run, span: Span<C>, from: number, other: Run, offset: number): number {
   const start = span.offset + from
   if (comparePositions(run, start, other, offset) >= 0) return 0
@@ -189,7 +188,7 @@ function enter<C>(cursor: Cursor<C>): void {
   set(cursor, node, 0)
 }
 
-/** Goes behind a node that was not entered. */
+/** Moves past the current node or span. */
 function leave<C>(cursor: Cursor<C>): void {
   cursor.node = null
   cursor.span = null
@@ -212,7 +211,6 @@ function set<C>(cursor: Cursor<C>, node: Node<C>, at: number): void {
   cursor.from = 0
 }
 
-/** Goes some elements further within a span, or behind it. */
 function advance<C>(cursor: Cursor<C>, elements: number): void {
   cursor.from += elements
   if (cursor.from === (cursor.span as Span<C>).length) leave(cursor)

@@ -1,8 +1,8 @@
 /**
- * The canonical form of a sequence: columns for what is placed, lists for deletions and for what is pending.
+ * The canonical encoding of a sequence: columns for the tree, and lists for deletions and pending parts.
  *
- * A flag for each part says whether it is there, so that the delta of a keystroke is a few bytes. What is derived is
- * not written: where most runs hang, and which dots of a writer are deletions, since no insertion has them.
+ * Flags mark the parts that are present, so the delta of a keystroke takes a few bytes. Derivable data is omitted: the
+ * parents of most runs, and the dots of most deletions.
  */
 
 import { eachDotRange, hasSeen, subtractContexts } from '../../clocks/causal-context'
@@ -57,7 +57,7 @@ import { dotsOfPieces } from './tombstones'
 //             by, first, last, ended, awaited dots]. The tree has these elements as tombstones without content, so that the
 //             content is stored once.
 
-/** Which parts follow. */
+/** The flags for the parts that are present. */
 export const parts = {
   floor: 1,
   tree: 2,
@@ -68,10 +68,7 @@ export const parts = {
   patches: 64,
   revivals: 128,
 } as const
-/**
- * How a piece hangs: behind the dot before it, on the root, left or right of a parent that is told; 4 more without
- * content.
- */
+/** A piece's parent: the previous dot, the root, or an explicit one. `bare` is added if the piece has no content. */
 export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
 export function writeSequence<C extends Content>(writer: Writer, given: SequenceState<C>, kind: ContentKind<C>): void {
@@ -79,7 +76,7 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   const { root, writerLogs, pending, floor, revivals } = state
   const { lost, dropped, patches } = pending
   const pieces = piecesOf(pending)
-  // All writers are gone through here anyway.
+  // Encoding visits all writers anyway, so this scan adds little.
   const deleters =
     writerLogs.ids.length === 0
       ? writerLogs
@@ -99,7 +96,7 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   if (floor.ids.length > 0) writeVector(writer, floor)
   const lengths = isEmptyTree(root) ? noLengths : writeTree(writer, withoutRevivedContent(state), kind)
   if (deletersCount > 0) {
-    // Not as a list of ids, by which `removal-writer.ts` knows what adds elements.
+    // Avoids `writer.list`, which the check for removal-only changes interprets as new elements.
     writer.beginList(deletersCount)
     eachReplica(deleters, ({ runs, deletes }, id) => {
       writer.beginTuple()
@@ -123,7 +120,7 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   if (patches.length > 0) kind.rules?.writePatches(writer, patches)
   if (revivals.length > 0) writeRevivals(writer, revivals, kind)
   writer.end()
-  // What is placed has been seen, and what is placed is not gone.
+  // The encoder must know the elements that this state refers to but lacks.
   const only =
     pending.gone === null && pieces.length === 0 && writerLogs.ids.length === 1 ? writerLogs.values[0] : undefined
   if (
@@ -144,8 +141,7 @@ function hasDeletions(writerLog: WriterLog | undefined): boolean {
 }
 
 /**
- * Tells the elements that are removed here and have not been seen, and those that are patched: they may have been
- * dropped.
+ * Reports the elements that a state deletes, drops or patches without having them. The receiver may have dropped them.
  */
 export function noteGone<C extends Content>(
   state: SequenceState<C>,
@@ -163,7 +159,7 @@ export function noteGone<C extends Content>(
 
 const noLengths: ReadonlyMap<Run, number> = new Map()
 
-/** Writes the tree; gives how long its runs are. */
+/** Writes the tree, and returns the length of each run. */
 function writeTree<C extends Content>(
   writer: Writer,
   state: SequenceState<C>,
@@ -222,9 +218,9 @@ function writeTree<C extends Content>(
 }
 
 /**
- * The spans as tokens, `8 × (length - 1) + 4 if dead + how the run comes in`: 0 the same run as before, 1 a new one, 2
- * the one that was left for it, 3 an earlier one, with how many are passed over as the next token. And for each new run
- * how far its ordinal is from that of the one that began before.
+ * Encodes each span as the token `8 × (length - 1) + (4 if deleted) + control`. Control 0 continues the current run, 1
+ * starts a new one, and 2 resumes the last interrupted one. 3 resumes an earlier one, and the next token counts the
+ * skipped runs. `starts` has the ordinals of the new runs, delta-encoded.
  */
 function tokensOf(
   order: readonly number[],
@@ -256,7 +252,6 @@ function tokensOf(
   return { tokens, starts }
 }
 
-/** Writes one pending piece. */
 export function writePiece<C extends Content>(writer: Writer, piece: Piece<C>, kind: ContentKind<C>): void {
   const { id, counter, length, parentId, parentCounter, side, content } = piece
   const isChain = side === right && parentId === id && parentCounter === counter - 1

@@ -1,6 +1,6 @@
 /**
  * An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the
- * original stays. This file turns an edit of the copy into an edit of the original.
+ * original stays. An edit of the copy must then become an edit of the original.
  */
 
 import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/causal-context'
@@ -59,7 +59,7 @@ function shownDots({ root }: SequenceState): readonly Dot[] {
   return dots
 }
 
-/** Returns the piece itself if it hangs on no element of the copy, but on another piece of its change. */
+/** Returns the piece itself if its parent is not in the copy, but in another piece of its change. */
 function atSamePosition(piece: Piece<Content>, copy: SequenceState, original: SequenceState): Piece<Content> {
   const { id, counter, length, parentId, parentCounter, side, content } = piece
   let [index, isFound] = [0, false]

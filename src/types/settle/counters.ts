@@ -1,5 +1,7 @@
 /**
- * Rebases counters. Their rows hold running totals, which include the amounts of the writer's rejected changes.
+ * Rebases counters. Each writer's row has running totals, which include the amounts of its rejected changes.
+ *
+ * `was` is the state with the rejected changes, and `now` without. A *baseline* is the total that a reset has cleared.
  */
 
 import { hasSeen } from '../../clocks/causal-context'

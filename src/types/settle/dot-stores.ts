@@ -1,5 +1,7 @@
 /**
  * Rebases dot stores. A write that replaces a value also replaces the values that rejected changes had removed.
+ *
+ * `was` is the state with the rejected changes, and `now` the state without them.
  */
 
 import { type CausalContext, emptyContext, hasSeen } from '../../clocks/causal-context'
@@ -51,7 +53,7 @@ function originalsOf(copies: Store, entries: Store): Store {
 function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, now: Store, own: Dot): boolean {
   const live = liveEntries(now)
   const returned = onlyIn(now, was)
-  // A register has one entry of each writer, and an earlier write of the author would have replaced the others.
+  // A register has at most one entry for each writer, and an earlier write of the author would have replaced the rest.
   if (live.some((entry, i) => entry.id === live[i - 1]?.id)) return true
   // That write may have been concurrent to another tab's, which this one replaces too.
   const resolvesConflict = delta.some(isLive) && onlyIn(was, now).some(({ id }) => id !== own.id)
@@ -113,8 +115,8 @@ export function withoutVoid(delta: Store, was: Store, now: Store): Store {
 /**
  * Returns true if a delta removes every entry that its author could see.
  *
- * An entry that it leaves may be concurrent. Then the entries of rejected changes tell. In a register one is enough,
- * since others may come from another tab.
+ * An entry that it leaves may be concurrent. Then it depends on whether it removes the entries of rejected changes. In
+ * a register one is enough, since the rest may come from another tab.
  *
  * @param rejected The number of live entries of rejected changes. The delta keeps `left` of them.
  */

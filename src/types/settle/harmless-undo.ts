@@ -1,6 +1,4 @@
-/**
- * Recognizes the usual changes whose undo cannot bring back rejected content, so that settling need not try it.
- */
+/** Recognizes common changes whose undo cannot restore rejected content, which saves a trial undo. */
 
 import { countReplicas, everyReplica } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
@@ -27,7 +25,7 @@ export function onlyAdds(type: AnyCrdt, delta: unknown, was: unknown, now: unkno
   if (!isSequence(type)) return false
   const { root, writerLogs, pending, revivals } = delta as SequenceState
   if (countReplicas(pending.lost) + pending.patches.length + revivals.length > 0) return false
-  // An insertion at the start has its place already. So has initial content, whose items may include edits.
+  // An insertion at the root is in the delta's tree. So is initial content, whose items may include edits.
   const mayHideEdits = itemTypeOf(type) !== undefined && !isEmptyTree(root)
   return !mayHideEdits && everyReplica(writerLogs, ({ deletes }) => deletes.last === null)
 }

@@ -24,7 +24,7 @@ export function withLastWrites(type: AnyCrdt, last: unknown, delta: unknown): un
   return joinDeltas(type, last, writesIn(type, delta))
 }
 
-/** Returns true if a delta writes to a register whose last write is void. */
+/** Returns true if a delta writes to a register whose last write was rejected. */
 export function replacesVoidWrite(type: AnyCrdt, delta: unknown, last: unknown, voids: CausalContext): boolean {
   if (keepsOnlyWinner(type)) return (last as DotFun<unknown>).some(({ id, counter }) => hasSeen(voids, id, counter))
   const unless = (child: AnyCrdt, part: unknown, [before]: readonly unknown[]): unknown =>

@@ -1,8 +1,8 @@
 /**
  * Corrects the delta of a change that was made after a rejected one. This file picks the rule for each building block.
  *
- * `was` has the rejected changes and `now` has their blanks. Both may also have changes of other replicas that the
- * delta's author had not seen. Those stay concurrent to it.
+ * `was` has the rejected changes, and `now` only their tombstones (see `blank.ts`). Both may also have changes of other
+ * replicas that the delta's author had not seen. Those stay concurrent to it.
  */
 
 import { isOdd, lengths } from '../causal-length-set'

@@ -1,6 +1,4 @@
-/**
- * Widens and narrows the deltas that clear a whole row.
- */
+/** Adjusts deltas that clear a whole row, when earlier changes of that row were rejected. */
 
 import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../clocks/causal-context'
 import { countReplicas, emptyReplicaMap, mapReplicas } from '../../clocks/replica-map'
@@ -56,7 +54,7 @@ export function deltaOfLost(lost: CausalContext): SequenceState {
 /**
  * Returns what a change wrote into a row after it had cleared it. `own` has the dots of the change.
  *
- * Returns undefined if the writes of a custom type cannot be told from its removals.
+ * Returns undefined if the writes of a custom type cannot be separated from its removals.
  */
 export function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: CausalContext): unknown {
   if (type.clear(was) === type.bottom) return delta

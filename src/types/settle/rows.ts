@@ -1,5 +1,7 @@
 /**
- * Rebases the rows of maps and movable lists. `row-marks.ts` describes their marks.
+ * Rebases the rows of maps and movable lists. `was` is a row with the rejected changes, and `now` without them.
+ *
+ * A row's *marks* record its creations, its deletions, and the edits that protect it from deletion.
  */
 
 import { type CollectedDots, collectDot, contextOfDots, emptyContext } from '../../clocks/causal-context'
@@ -37,7 +39,7 @@ export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change:
   return rebased && withReturnedCleared(type, rebased, delta, was, now)
 }
 
-/** Adds to the rebased form of a delta that clears `was` the removal of what has returned in `now`. */
+/** Extends a rebased delta that clears `was`, so that it also clears the content that has reappeared in `now`. */
 export function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
   if (clearsAll(type, delta, was)) return joinDeltas(type, rebased, type.clear(now))
   // The undo of a creation removes only that. Unlike a deletion, it leaves what the rejected changes wrote.

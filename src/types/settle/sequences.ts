@@ -1,5 +1,7 @@
 /**
- * Rebases texts and lists. Most insertions and deletions need no correction, because a blank keeps rejected elements.
+ * Rebases texts and lists. `was` is the state with the rejected changes, and `now` the state without them.
+ *
+ * Most insertions and deletions need no correction, because rejected elements stay as tombstones.
  */
 
 import {
@@ -207,7 +209,7 @@ function isLogged({ writerLogs }: SequenceState, { id, counter }: Dot): boolean 
   return log !== undefined && deletionsWithin(log, counter, counter).length > 0
 }
 
-/** Returns true if a piece hangs on a rejected element that left no tombstone. */
+/** Returns true if the parent of a piece is a rejected element that left no tombstone. */
 function isOrphan({ parentId, parentCounter }: Piece<Content>, { was, now }: Versions): boolean {
   const has = (state: SequenceState): boolean => {
     const editor = edit(state, null)
@@ -217,7 +219,7 @@ function isOrphan({ parentId, parentCounter }: Piece<Content>, { was, now }: Ver
   return !has(now) && has(was)
 }
 
-/** Hangs an orphan behind the nearest element before it that `now` has. O(n). */
+/** Attaches an orphan after its nearest predecessor that `now` has. O(n). */
 function anchored(piece: Piece<Content>, { was, now }: Versions): Piece<Content> {
   const { id, counter, length, parentId, parentCounter, side, content } = piece
   const editor = edit(now, null)

@@ -80,7 +80,7 @@ export function joinDeltas<S>(type: AnyCrdt, a: S, b: S): S {
 type ChangePart = (type: AnyCrdt, part: unknown, others: readonly unknown[], step: Scalar) => unknown
 
 /**
- * Changes each non-empty part of a product or dot map, including carried fields.
+ * Maps each non-empty part of a product or dot map, including the fields of other schema versions.
  *
  * Returns `state` itself if nothing changes or the type has no parts, and undefined if `change` does.
  */

@@ -1,6 +1,5 @@
 /**
- * Finds insertions that wait for the element next to them. They show nothing until it arrives, and `ahead` does not
- * list it.
+ * Finds insertions that are invisible until their neighbour arrives. A version's causal context does not reveal them.
  */
 
 import { type CausalContext, collectDot, contextOfDots } from '../../clocks/causal-context'

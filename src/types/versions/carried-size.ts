@@ -1,11 +1,11 @@
-/**
- * Measures the carried fields inside a state. It walks objects as `heapSize` does, so a change costs only what is new.
- */
+/** Measures the carried fields inside a state. */
 import { hasClass, heapPart, heapSize, isLink } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
 import { isCarriedField } from '../carried'
 
-/** Returns about how many bytes of memory the carried fields inside a state take. */
+/**
+ * Estimates the memory of the carried fields in a state. It is cached by node, so a change costs only its new nodes.
+ */
 export function carriedSize(of: unknown): number {
   if (typeof of !== 'object' || of === null || ArrayBuffer.isView(of)) return 0
   if (isCarriedField(of)) return heapSize(of)

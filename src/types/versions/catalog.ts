@@ -1,6 +1,7 @@
 /**
- * Rebuilds built-in types from their outlines. It imports none of them, so a page downloads only the types that it
- * meets.
+ * Rebuilds built-in types from their *outlines*: type names without record fields, such as `list1(text1)`.
+ *
+ * It imports none of the types, so a page downloads only those that it encounters.
  */
 
 import { type Json, valuesEqual } from '../../codec/value'
@@ -40,7 +41,7 @@ type Lattices = Pick<
 /** Returns the module of a built-in type. It may throw while that code is not loaded. */
 export type TypeCode = <Tag extends keyof TypeModules>(tag: Tag) => TypeModules[Tag]
 
-/** The shapes that an outline can end in, without those that have arguments of the application. */
+/** The innermost types of outlines, except those with application-defined arguments. */
 export const commonShapes: readonly string[] = [
   ...[...plainTags, ...registerTags].map(tag => `${tag}1`),
   ...['max', 'min', 'union'].map(lattice => `latticeRegister:${lattice}1`),
@@ -68,7 +69,7 @@ function make(code: TypeCode, tag: MakerTag, ...given: readonly unknown[]): AnyC
 
 const unset: unique symbol = /* @__PURE__ */ Symbol('unset')
 
-/** An outline does not tell a register's default, so undo and reconcile must never write one. */
+/** An outline does not include a register's default, so undo and reconcile must never write one. */
 function withoutDefault(type: AnyCrdt): AnyCrdt {
   const view = (state: unknown): unknown => (type.alive(state) ? type.view(state) : unset)
   return {

@@ -1,5 +1,8 @@
 /**
- * Reads the positional bytes of other versions, and supplies the types of carried fields.
+ * Decodes data of other schema versions whose fields are stored by position instead of by name.
+ *
+ * Fields that this version does not declare are *carried*: kept and merged with a type (a *carrier*) that is rebuilt
+ * from its name (its *outline*). A *layout* is an outline with the fields of its records.
  */
 
 import type { Reader } from '../../codec/format'

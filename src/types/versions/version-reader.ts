@@ -1,6 +1,7 @@
 /**
- * Reads the bytes of other versions of a program. The named form with declared fields needs nothing more; all else
- * needs a translator.
+ * Decodes data of other schema versions. Declared fields that are stored by name are read here.
+ *
+ * Undeclared ("carried") fields, and fields stored by position, need `translator.ts`, which is loaded on demand.
  */
 
 import type { Reader } from '../../codec/format'
@@ -53,7 +54,7 @@ interface Introduced {
   readonly isShared: boolean
 }
 
-/** What was read by position is saved by name, and there the declared records around it were not counted. */
+/** Data read by position is saved by name, and its first depth check did not count the declared records around it. */
 const namedDepthMax = 2 * recordDepthMax
 
 function readNamed(
@@ -113,10 +114,7 @@ function readNamed(
   return state
 }
 
-/**
- * What a program knows about the types of its other versions. In a page, a method throws while the code of a type is
- * not loaded.
- */
+/** Supplies the types of other schema versions. In a browser, a method throws until a type's code is loaded. */
 export interface Translator {
   /**
    * Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is

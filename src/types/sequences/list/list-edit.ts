@@ -19,10 +19,7 @@ import type { Items } from './list-view'
 /** The internal state of a list. Treat it as opaque. */
 export type ListState = SequenceState<Items>
 
-/**
- * Inserts elements that hold `items` at an index, which is in range; gives the counter of the first. O(log n) for each
- * 64.
- */
+/** Inserts items at a valid index, and returns the counter of the first. O(log n) for each 64 items. */
 export function insertItems(scope: Scope<ListState>, index: number, items: Items): number {
   const { length } = items
   const counter = scope.take(length)
@@ -39,7 +36,7 @@ export function insertItems(scope: Scope<ListState>, index: number, items: Items
   return counter
 }
 
-/** Deletes elements, which are there. O(ranges · log n). */
+/** Deletes a valid range of elements. O(spans · log n). */
 export function deleteItems(scope: Scope<ListState>, index: number, count: number): void {
   if (count === 0) return
   const editor = edit(scope.peek(), scope.owner())
@@ -47,13 +44,11 @@ export function deleteItems(scope: Scope<ListState>, index: number, count: numbe
   scope.emit(deleteDelta(scope.writer, ranges), finish(editor))
 }
 
-/** Refuses what is no index from 0 to `last`. */
 export function checkIndex(what: string, index: number, last: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= last) return
   throw wrong(what, last < 0 ? 'an existing element, but the list is empty' : `an index from 0 to ${last}`, index)
 }
 
-/** Refuses what is no range of elements. */
 export function checkRange(what: string, index: number, count: number, length: number): void {
   checkIndex(what, index, length)
   if (!Number.isInteger(count) || count < 0 || index + count > length)
@@ -64,9 +59,7 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `List ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
 }
 
-// The elements of a list one by one: which dot is at an index, and the scope of what is held under a dot.
-
-/** The path to an element that shows; undefined for others. O(log n · log depth). */
+/** Returns the path to a visible element. O(log n · log depth). */
 function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Items> | undefined {
   const writerLog = getOf(writerLogs, id)
   const run = writerLog === undefined ? undefined : findRun(writerLog.runs, counter)
@@ -75,14 +68,12 @@ function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Ite
   return spanAt(path).isLive ? path : undefined
 }
 
-/** Whether an element shows. */
 export function isShown(state: ListState, dot: Dot): boolean {
   return pathTo(state, dot) !== undefined
 }
 
 /**
- * The scope of the child under a dot. A deleted one that no undo has revived holds nothing, and what is written to it
- * is lost.
+ * Returns the scope of an element's child. A deleted element reads as empty and ignores writes, until it is restored.
  */
 export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
   return scopeAt(scope, { id, counter, bottom: bottom as unknown, scope }, heldAt, patchAt)
@@ -93,7 +84,7 @@ interface ElementPlace extends Dot {
   readonly scope: Scope<ListState>
 }
 
-/** What an element holds. */
+/** Returns the child state of an element, or `bottom` if it is deleted. */
 export function heldAt(state: ListState, at: Omit<ElementPlace, 'scope'>): unknown {
   const revived = holderOf(revivalAt(state.revivals, at))?.child
   if (revived) return revived[0]

@@ -15,7 +15,7 @@ interface Row {
 type Label = readonly [path: string, value: unknown]
 type Fields = Readonly<Record<string, unknown>>
 
-/** What the content of rows says about their identity. */
+/** Heuristics that identify rows by their content. */
 export interface Likeness<Entry> {
   /** Visits each old row with the only item that has one of its labels. */
   eachPair(

@@ -1,7 +1,7 @@
 /**
- * Finds the element of a list that each item of a next array continues, so that concurrent edits stay on their rows.
+ * Matches the items of a new array with the elements of a list, so that concurrent edits stay on their rows.
  *
- * The rules are in docs/drafts.md#rows-of-a-list. An item that continues no element is inserted.
+ * The rules are in docs/drafts.md#rows-of-a-list. An item without a match is inserted.
  */
 
 import { textOf } from '../../../codec/plain'
@@ -118,7 +118,7 @@ export function matchRows(
   if (draft?.copied.size) for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a.filter(isCopied), b, isEqual)
   for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a, b, isEqual)
 
-  // The value of a list has no other rows in common with this one.
+  // If `next` is itself the value of a list, its ids have already matched all common rows.
   if (left().every(side => side.length > 0) && (!ids || isReplay)) {
     // 3. Items that have moved or changed, by content. A record that a draft has inserted is new, unless it is a copy.
     const likeness = likenessOf(child, joined(whole.map(({ old }) => old)), free[0])
@@ -130,7 +130,7 @@ export function matchRows(
       likeness.eachPair(...filtered(sides, ({ match }) => !match), pair)
     }
 
-    // 4. An item in place of another is an edit of it, unless its content says otherwise.
+    // 4. An item at the position of an old row is an edit of it, unless its content suggests a replacement.
     const pairIfEdit = (a: Entry | undefined, b: Entry, isInPlace: boolean): void => {
       if (a && !a.match && (isReplay || likeness.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
     }
@@ -207,7 +207,7 @@ function gapsOf(free: Sides, wanted: readonly Entry[]): Sides[] {
     let passed = 0
     for (const entry of entries) {
       while (((side ? anchors[passed] : anchors[passed]?.match)?.index ?? entry.index) < entry.index) passed++
-      // Both numbers only grow, so their sum tells gaps apart.
+      // Both numbers only grow, so their sum identifies the gap.
       const gap = gaps.get(passed + entry.range) ?? [[], []]
       gaps.set(passed + entry.range, gap)
       gap[side]?.push(entry)

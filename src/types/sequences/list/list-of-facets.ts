@@ -1,6 +1,4 @@
-/**
- * What a list of replicated children can do besides: plain values in, undo, reasons.
- */
+/** Reconcile, undo and `why` for lists of nested CRDTs. */
 
 import type { Dot } from '../../../clocks/dot'
 import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../../contract'
@@ -14,7 +12,6 @@ import { elementScope, heldAt, isShown, type ListState } from './list-edit'
 import { reconcileChildren } from './list-reconcile'
 import { heldAtIndex, type Items } from './list-view'
 
-/** The facets of a list of one child type, whose views `view` makes. */
 export function listOfFacets(
   child: AnyCrdt,
   view: (root: Node<Items>) => Items,
@@ -25,7 +22,7 @@ export function listOfFacets(
     reconcile: (scope, next, keyOf) => reconcileChildren(scope, next, keyOf, { child, facetsOf, view }),
     inverse(scope, before, after, restored) {
       const at = (dot: Dot): Scope<unknown> => elementScope(scope, child, dot)
-      // A child that comes back has another place, in which its parts are found by any name that they ever had.
+      // A restored child is a copy, so its parts must be found by any dot that they ever had.
       const inside: Restored = {
         ...restored,
         note: (from, to) => restored.note(from, to, true),
@@ -51,7 +48,7 @@ export function listOfFacets(
         },
         inserted(dot, now) {
           if (!isShown(after, dot) || !isShown(scope.peek(), now) || isRewritten(dot, now)) return false
-          // An element that others have written into stays whole, unless its insertion was rejected.
+          // An element that other writers have edited stays whole, unless its insertion was rejected.
           if (!restored.author) return isBuiltOn({ child, facetsOf, restored }, at(now), held(after, dot))
           facets.inverse(at(now), child.bottom, held(after, dot), inside)
           return hasRemovable(child, at(now).peek())

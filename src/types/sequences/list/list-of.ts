@@ -50,7 +50,6 @@ export interface ListOfEdit<ChildEdit> {
 export interface ListOf<Child extends AnyCrdt>
   extends Crdt<ListState, readonly Value<Child>[], ListOfEdit<Edit<Child>>, 'causal'> {}
 
-/** The descriptor of lists of one child type. */
 export function listOfChildren<Child extends AnyCrdt>(child: Child): ListOf<Child> {
   const view = viewOfChildren(child)
   const parts = sequenceParts(childContent(child))
@@ -77,7 +76,7 @@ interface Open {
   readonly child: AnyCrdt
 }
 
-/** The mutators share their functions: they are made for every change. */
+/** A shared prototype, because an edit object is created for every change. */
 const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
   get length() {
     return this.scope.peek().root.visible
@@ -105,9 +104,6 @@ const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
   },
 }
 
-// What the elements of a list of replicated children hold, how it is joined, and how it is written.
-
-/** The content of elements that hold states of one type; an element that nothing is known of holds bottom. */
 function childContent(child: AnyCrdt): ContentKind<Items> {
   return {
     rules: rulesOf(child),
@@ -121,7 +117,7 @@ function childContent(child: AnyCrdt): ContentKind<Items> {
   }
 }
 
-/** A child that nothing is known of has no patch. */
+/** Reads and validates patches. Canonical states have no empty ones. */
 function readPatches(child: AnyCrdt, reader: Reader): Patch[] {
   let last: Patch | undefined
   const patches = reader.list(() =>
@@ -194,14 +190,13 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
   }
 }
 
-/** The items with one of them replaced. */
 function withItem(items: Items, at: number, item: unknown): Items {
   const copy = items.slice()
   copy[at] = item
   return copy
 }
 
-/** The list with the state of each child changed; the same reference when none is. */
+/** Maps the state of each child. Returns `state` itself if none changes. */
 function mapStates(state: ListState, change: (held: unknown) => unknown): ListState {
   return mapElements(state, items => {
     const changed = items.map(change)

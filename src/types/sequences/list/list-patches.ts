@@ -1,9 +1,8 @@
 /**
- * What elements hold, where that is replicated data: joined where they are placed, and kept where they are not.
+ * Joins and diffs the nested CRDTs ("children") in the elements of a list.
  *
- * What a version says of an element that is not placed is a patch; none says nothing. So each version holds one state
- * for each element, in its tree or beside it, and the states are joined pair by pair, like those under the keys of a
- * map.
+ * A child's state is in the tree if its element is, and otherwise in a pending *patch*. No patch means an empty state.
+ * So each version has one state for each element, and these are joined pairwise, like the values of a map.
  */
 
 import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../clocks/causal-context'
@@ -30,16 +29,12 @@ function indexOfPatch(patches: readonly Patch[], dot: Dot): number {
   return countLeading(patches, patch => compareDots(patch, dot) < 0)
 }
 
-/** The patch of an element among patches that ascend. */
 function patchOf(patches: readonly Patch[], id: ReplicaId, counter: number): Patch | undefined {
   const found = patches[indexOfPatch(patches, { id, counter })]
   return found !== undefined && found.id === id && found.counter === counter ? found : undefined
 }
 
-/**
- * The join with a delta of nothing but edits of elements that are placed, which is what most changes send; null for
- * others. O(log n) for each.
- */
+/** Fast path for the usual delta, which only edits elements in the tree. Returns null for any other. O(log n) each. */
 export function joinEdits<C extends Content>(
   this: ElementRules<C>,
   a: SequenceState<C>,
@@ -59,9 +54,8 @@ export function joinEdits<C extends Content>(
 }
 
 /**
- * Joins the patches of two versions, those of the second into the elements that are placed as well. What the trees hold
- * is joined already; pieces are not placed yet. What is not placed in a side that has seen it is dropped there, or a
- * piece.
+ * Joins the patches of `b` into the tree, or into the pending patches. Runs after the trees are joined, and before
+ * pieces are inserted. A seen element that is neither in the tree nor in a piece was dropped, and loses its patch.
  */
 export function joinPendingPatches<C extends Content>(
   this: ElementRules<C>,
@@ -113,7 +107,7 @@ export function joinPendingPatches<C extends Content>(
   // `concat` copies much faster than `flat`, but takes a limited number of arguments.
   const kept = parts.length < 100 ? ([] as Patch[]).concat(...parts) : parts.flat()
   if (kept.length > 0) indexPendingDeletes(editor)
-  // Where nothing is placed and nothing waits it follows from the deletions.
+  // Without a tree or patches, `gone` is derived from the delete logs.
   else if (isEmptyTree(editor.path.root)) withPending(editor, { gone: null })
   withPending(editor, { patches: kept })
 }
@@ -122,7 +116,7 @@ function withoutPieces<C extends Content>(dots: CausalContext, { pieces }: Pendi
   return countReplicas(dots) === 0 ? dots : subtractContexts(dots, dotsOfPieces(pieces))
 }
 
-/** Forgets the patches of elements that were joined with them. */
+/** Removes the patches that `joinedFresh` has merged into a span. */
 export function forgetPatches<C extends Content>(editor: Editor<C>, { run, offset, length }: Span<C>): void {
   const { patches } = editor.pending
   if (patches.length === 0) return
@@ -131,7 +125,7 @@ export function forgetPatches<C extends Content>(editor: Editor<C>, { run, offse
   if (left.length < patches.length) withPending(editor, { patches: left })
 }
 
-/** A part of a span that only the second version has placed, joined with what the first one knows of its elements. */
+/** Joins a span that only the tree of `b` has with the patches that `a` has for it. */
 export function joinedFresh<C extends Content>(
   this: ElementRules<C>,
   span: Span<C>,
@@ -154,7 +148,7 @@ export function joinedFresh<C extends Content>(
   return next === null ? span : makeSpan(run, offset, length, isLive, next)
 }
 
-/** A part of a span that only the first version has placed, joined with an absence; null when that changes nothing. */
+/** Joins a span that only the tree of `a` has with empty children. Returns null if nothing changes. */
 export function joinedAbsent<C extends Content>(
   this: ElementRules<C>,
   span: Span<C>,
@@ -165,14 +159,14 @@ export function joinedAbsent<C extends Content>(
   const { run, offset, length, isLive } = span
   let content = span.content
   if (!isLive || content === null) return null
-  // What the second one says of an element is joined with its patch.
+  // Elements for which `b` has a patch are joined with that later.
   for (let i = 0; i < length; i++)
     if (patchOf(patches, run.id, run.start + offset + i) === undefined)
       content = this.patch(content, i, this.nothing, seenByA, seenByB)
   return content === span.content ? null : makeSpan(run, offset, length, isLive, content)
 }
 
-/** Joins a patch into an element that is placed; false where it is not. Tombstones take none. */
+/** Joins a patch into its element. Returns false if that is not in the tree. Tombstones ignore patches. */
 export function patchPlaced<C extends Content>(
   this: ElementRules<C>,
   editor: Editor<C>,
@@ -189,7 +183,7 @@ export function patchPlaced<C extends Content>(
   return true
 }
 
-/** Puts what elements hold now in the place of what they held. */
+/** Overwrites the children in the tree with those of a span. */
 export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<C>): void {
   const { path } = editor
   let from = 0
@@ -199,13 +193,13 @@ export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<
     const length = Math.min(span.length - from, now.length - at)
     const old = now.content as readonly unknown[]
     const fresh = (span.content as readonly unknown[]).slice(from, from + length)
-    // A raised floor makes tombstones of revived elements, until they are decided again.
+    // Discarding history turns restored elements into tombstones, until `revive` reevaluates them.
     if (now.isLive) putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
     from += length
   }
 }
 
-/** Joins into elements that were just placed the patches that waited for them. */
+/** Applies the pending patches of elements that were just inserted. */
 export function placePatches<C extends Content>(
   this: ElementRules<C>,
   editor: Editor<C>,
@@ -216,11 +210,11 @@ export function placePatches<C extends Content>(
   const [waiting, patches] = patchesWithin(editor.pending.patches, id, from, to)
   if (waiting.length === 0) return
   withPending(editor, { patches })
-  // They hold nothing yet, and the patches of both sides are joined already.
+  // No contexts are needed: the children are still empty, and the patches of both states are already joined.
   for (const patch of waiting) this.patchPlaced(editor, patch, emptyContext(), emptyContext())
 }
 
-/** Adds what the elements of a span hold to `patches`, since they lose their place. */
+/** Saves the children of a span that leaves the tree as patches. */
 export function keepAsPatches<C extends Content>(this: ElementRules<C>, span: Span<C>, patches: Patch[]): void {
   const { run, offset, isLive, content } = span
   if (isLive)
@@ -229,7 +223,7 @@ export function keepAsPatches<C extends Content>(this: ElementRules<C>, span: Sp
     })
 }
 
-/** The state with what its elements hold changed; the same reference when nothing is. O(n). */
+/** Maps the content of all visible and restored elements. Returns `state` itself if nothing changes. O(n). */
 export function mapElements<C extends Content>(state: SequenceState<C>, change: (content: C) => C): SequenceState<C> {
   const changed: Span<C>[] = []
   eachSpan(state.root, span => {
@@ -243,13 +237,12 @@ export function mapElements<C extends Content>(state: SequenceState<C>, change: 
   return revive(finish(editor), mapChildren(state.revivals, change))
 }
 
-/** Puts other content into the span at the path. */
 function putContent<C extends Content>({ path }: Editor<C>, content: C): void {
   const { run, offset, length, isLive } = spanAt(path)
   splice(path, path.at[path.depth] as number, 1, makeSpan(run, offset, length, isLive, content), null, null, 0)
 }
 
-/** Collects what a reader of `older` lacks of the children of `newer`. */
+/** Collects the deltas that turn the children of `older` into those of `newer`. */
 export function patchesSince<C extends Content>(
   this: ElementRules<C>,
   newer: SequenceState<C>,
@@ -296,7 +289,7 @@ function isHere<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boo
   return isPlaced(editor, findRun(runsOf(editor, id), counter), counter)
 }
 
-/** The patches that the reader lacks of elements that neither version has placed; those in `told` are told already. */
+/** Returns the deltas for elements that are in neither tree, except those in `told`. */
 function pendingPatches<C extends Content>(
   newer: SequenceState<C>,
   older: SequenceState<C>,
@@ -315,7 +308,7 @@ function pendingPatches<C extends Content>(
     const goneThere = goneOf(older)
     for (const ours of newer.pending.patches) {
       const { id, counter } = ours
-      // What the reader has deleted takes none.
+      // The receiver would ignore a patch for an element that it has deleted.
       if (told.has(ours) || hasSeen(goneThere, id, counter) || isHere(reader, ours)) continue
       compare(ours, ours, patchOf(older.pending.patches, id, counter))
     }

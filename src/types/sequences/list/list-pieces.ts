@@ -1,5 +1,5 @@
 /**
- * What the draft of an array has recorded, and which ranges of a list it has therefore changed.
+ * The draft of an array records its edits in a piece table, from which the changed ranges follow.
  *
  * Every item has a slot number. The items of the list have their index, and inserted items get the numbers after those.
  */
@@ -18,13 +18,13 @@ export interface Piece {
 export interface PieceTable {
   /** In order, and none is empty. The slots of the list ascend. */
   readonly pieces: Piece[]
-  /** What was written to a slot, or the draft of its item. A new slot without a cell holds undefined. */
+  /** The value written to each slot, or the draft of its item. A new slot without a cell is undefined. */
   readonly cells: Map<number, unknown>
   /** The slots that the recipe has assigned to. */
   readonly assigned: Set<number>
 }
 
-/** What a draft adds to `keyOf`. */
+/** The hints that a draft attaches to `keyOf`. */
 export interface PieceHint {
   /** Returns how `next` was made from `now`, if it was. */
   readonly tableOf?: (now: Items, next: Items) => PieceTable | undefined
@@ -32,14 +32,14 @@ export interface PieceHint {
   readonly tracesOf?: (now: Items, next: Items) => Traces
 }
 
-/** What a draft knows about the items of a next array. */
+/** The origins of the items of a new array, as a draft has recorded them. */
 export interface Traces {
   at(index: number): Trace
   /** The indices of the old records that the recipe may have copied, as `{ ...row }` does. */
   readonly copied: ReadonlySet<number>
 }
 
-/** What a draft knows about one item. */
+/** The origin of one item. */
 export interface Trace {
   /** The index of the old item that it is, edited or not. */
   readonly from: number | undefined

@@ -1,7 +1,4 @@
-/**
- * The ranges in which a next array may differ from a list. A draft knows them; for any other array there is one, the
- * whole.
- */
+/** Finds the ranges in which a new array may differ from a list. Without a draft, that is the whole array. */
 
 import { valuesEqual } from '../../../codec/value'
 import type { KeyOf } from '../../contract'
@@ -19,7 +16,7 @@ export interface Range {
   readonly wanted: Items
 }
 
-/** Returns the ranges in ascending order. What is between them stays. `isPlain` is true for a list of plain values. */
+/** Returns the changed ranges in ascending order. `isPlain` is true for a list of plain values. */
 export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isPlain = true): readonly Range[] {
   if (next === now) return []
   const known = editedRanges(now, next, keyOf)
@@ -36,8 +33,7 @@ export function rangesOf(now: Items, next: Items, keyOf: KeyOf, isPlain = true):
 }
 
 /**
- * Whether items have shifted and yet the arrays are equal, as after `shift` and `push` among zeros. Then nothing may be
- * written.
+ * Detects equal arrays whose items have shifted, as after `shift` and `push` among zeros. Nothing may be written then.
  */
 function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replacement[]): boolean {
   const isEqualIn = (from: number, to: number): boolean => {

@@ -1,8 +1,8 @@
 /**
- * Turns a plain next array into edits of a list of replicated children.
+ * Turns a plain array into edits of a list of nested CRDTs.
  *
  * An element that keeps its order is reconciled in place. A list cannot move elements, so one that has to move is
- * deleted and inserted. It takes its carried fields along.
+ * deleted and inserted. Its fields from other schema versions ("carried" fields) are copied along.
  */
 
 import { mayCarry } from '../../carried'
@@ -17,7 +17,6 @@ import { type Entry, matchRows } from './list-match'
 import { rangesOf } from './list-ranges'
 import { heldAtIndex, type Items } from './list-view'
 
-/** What is known of the children. */
 export interface ChildType {
   readonly child: AnyCrdt
   readonly facetsOf: FacetsOf
@@ -45,7 +44,7 @@ export function reconcileChildren(
       reconcilePart(keyOf, index, () => facetsOf(child).reconcile(scopeOf(at), item, keyOf))
   }
 
-  // From the end, so that indices stay.
+  // Backwards, so that earlier indices stay valid.
   let end = entries.length
   for (const { at, old, wanted } of ranges.toReversed()) {
     const start = end - wanted.length

@@ -1,8 +1,8 @@
 /**
- * The children of revived elements.
+ * The children of elements that an undo has restored.
  *
- * A tombstone takes no edits, so replicas disagree on what it held. An undo therefore copies the child into its
- * revocation, and later edits go there. The tree only mirrors the child that shows.
+ * A tombstone ignores edits, so replicas disagree about its child. An undo therefore copies the child into its own
+ * record (a revocation, see `revival.ts`), and later edits go there. The tree only mirrors the visible child.
  */
 import type { VersionVector } from '../../../clocks/version-vector'
 import type { Seen } from '../../contract'
@@ -18,7 +18,7 @@ import {
 } from '../revival'
 import type { Content } from '../span'
 
-/** The revivals with their children changed; the same reference if none is. */
+/** Maps the child of each revocation. Returns `revivals` itself if none changes. */
 export function mapChildren<C>(
   revivals: Revivals<C>,
   change: (child: C, revival: Revival<C>, revocation: Revocation<C>) => C,
@@ -30,7 +30,7 @@ export function mapChildren<C>(
   return sameRevivals(next, revivals) ? revivals : next
 }
 
-/** Joins revivals. A side that lacks a revocation holds an empty child for it. */
+/** Joins revivals. A missing revocation counts as one with an empty child. */
 export function joinRevivedChildren<C extends Content>(
   this: ElementRules<C>,
   a: Revivals<C>,

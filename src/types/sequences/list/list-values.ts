@@ -35,7 +35,6 @@ export interface ListEdit<V> {
 /** The type that {@link list} returns for plain values. */
 export interface List<V> extends Crdt<ListState, readonly V[], ListEdit<V>, 'causal'> {}
 
-/** The descriptor of lists of values. */
 export function listOfValues<V>(): List<V> {
   return {
     ...sequenceParts(valueContent),
@@ -55,7 +54,7 @@ const viewValues = /* @__PURE__ */ listView(
   values => values,
 )
 
-/** The mutators share their functions: they are made for every change. */
+/** The methods are on a shared prototype, because an edit object is created for every change. */
 interface OpenList extends ListEdit<unknown> {
   readonly scope: Scope<ListState>
 }
@@ -103,10 +102,10 @@ function insertValues(scope: Scope<ListState>, index: number, values: Items): vo
     )
 }
 
-/** Deletes and inserts as few values as there are; equal ones stay. A middle that differs much is replaced. */
+/** Applies a minimal diff. If the arrays differ too much, all between their common ends is replaced. */
 function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): void {
   if (!Array.isArray(next)) refuse('an array', next)
-  // What it refuses it refuses before it edits.
+  // Validates all values before the first edit.
   const edits = joined(
     rangesOf(viewValues(scope.read().root), next as Items, keyOf).map(({ at, from, old, wanted }) => {
       const restored = wanted.map((value, i) => storedValue(keyOf, value, old[i]))
@@ -119,7 +118,7 @@ function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): 
       }))
     }),
   )
-  // From the end, so that indices stay.
+  // Backwards, so that earlier indices stay valid.
   for (const { at, removed, values } of edits.toReversed()) {
     deleteItems(scope, at, removed)
     if (values.length > 0) insertItems(scope, at, values)

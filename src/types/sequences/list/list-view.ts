@@ -13,14 +13,14 @@ import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
 /** The contents of a list's elements. */
 export type Items = readonly unknown[]
 
-/** Returns what the element at an index holds. O(log n). */
+/** Returns the content of the element at an index. O(log n). */
 export function heldAtIndex(root: Node<Items>, index: number): unknown {
   const path = pathIn(root, null)
   seekIndex(path, index)
   return (spanAt(path).content as Items)[path.within]
 }
 
-/** Visits the spans that show, in order. Skips subtrees of tombstones, so a short list with a long past is cheap. */
+/** Visits the visible spans in order. Skips subtrees of tombstones, so a short list with a long history is cheap. */
 export function eachLiveSpan(node: Node<Items>, visit: (span: Span<Items>) => void): void {
   for (const kid of node.kids) if (kid.visible > 0) eachLiveSpan(kid, visit)
   for (const span of node.spans) if (span.isLive) visit(span)
@@ -41,7 +41,7 @@ export function idsOf(value: Items): readonly string[] | undefined {
 }
 
 /**
- * The view maker of lists; one for each descriptor.
+ * Creates the cached `view` function of a list type.
  *
  * @param itemOf what shows of what an element holds, and `itemsOf` the same of several; the same reference for the
  * same.
@@ -67,15 +67,12 @@ export function listView(
   }
 }
 
-/**
- * The view maker of lists of one child type. Items are those of the children's views, so what did not change stays
- * `===`.
- */
+/** Creates the `view` function for lists of nested CRDTs. The values of unchanged children keep their identity. */
 export function viewOfChildren(child: AnyCrdt): (root: Node<Items>) => Items {
   const viewOf = (state: unknown): unknown => child.view(state) as unknown
   return listView(
     viewOf,
-    // Of the many spans of a list a change replaces one.
+    // Cached for each span, because a change replaces only one.
     memoByIdentity((states: Items): Items => states.map(viewOf)),
   )
 }

@@ -1,6 +1,4 @@
-/**
- * Lists: elements in one order that all replicas agree on, each a plain value or replicated data.
- */
+/** The `list` factory, which picks the implementation for plain values or for nested CRDTs. */
 
 import type { Json } from '../../../codec/value'
 import { conflictRule, type RowOptions } from '../../conflict-rule'

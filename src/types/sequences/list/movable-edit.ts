@@ -1,7 +1,7 @@
 /**
- * Local edits of movable lists, by the keys of elements, and which element stands at an index.
+ * Local edits of movable lists. They address elements by key, emit deltas, and let the join apply them.
  *
- * All of them make deltas and leave the rest to the join.
+ * Each insertion or move creates a *slot* in a sequence; see `movable-state.ts`.
  */
 
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'
@@ -33,7 +33,7 @@ export interface MovableScope {
   readonly parts: MovableParts
 }
 
-/** The key of the element at an index, which is in range. */
+/** Returns the key of the element at a valid index. */
 export function keyAt(state: MovableListState, index: number): string {
   const path = pathIn(slotsOf(state).root, null)
   seekIndex(path, slotIndexAt(state, index))
@@ -47,15 +47,12 @@ export function keysAt(scope: Scope<MovableListState>, index: number, count: num
   return Array.from({ length: count }, (_, i) => keyAt(state, index + i))
 }
 
-/** The key of the element behind which something gets an index; undefined for the start. */
+/** Returns the key of the element before an index; undefined at the start. */
 export function keyBefore(state: MovableListState, index: number): string | undefined {
   return index === 0 ? undefined : keyAt(state, index - 1)
 }
 
-/**
- * Inserts elements behind the one of a key, or at the start; `held` gives what each holds, with its dot. Gives their
- * keys.
- */
+/** Inserts elements after `left`, or at the start, and returns their keys. `held` creates the content of each. */
 export function insertBehindKey(
   { scope }: MovableScope,
   left: string | undefined,
@@ -79,7 +76,7 @@ export function insertBehindKey(
   return keys
 }
 
-/** Moves an element behind another one, or to the start. */
+/** Moves an element after `left`, or to the start. */
 export function moveBehindKey(of: MovableScope, key: string, left: string | undefined): void {
   reposition(of, key, left, of.scope.stamp, liveEntries(positionOf(rowScope(of, key).peek())))
 }
@@ -98,7 +95,7 @@ export function reposition(of: MovableScope, key: string, left: Left, stamp: num
   return { id: writer, counter }
 }
 
-/** Deletes elements by the rule of the list. */
+/** Deletes elements. With an `onConflict` rule, they are only marked as deleted. */
 export function deleteKeys(of: MovableScope, keys: readonly string[]): void {
   const { scope, parts } = of
   if (parts.rule === undefined || keys.length === 0) {
@@ -126,12 +123,12 @@ export function clearKeys({ scope, parts }: MovableScope, keys: readonly string[
   scope.emit([deleteDelta(scope.writer, deletions), champOf(cleared)])
 }
 
-/** The scope of what stands under the key of an element. */
+/** Returns the scope of a whole element: presence, position and content. */
 export function rowScope({ scope, parts }: MovableScope, key: string): Scope<ProductState> {
   return scopeAt(scope, { key, parts }, rowAt, rowDelta)
 }
 
-/** The scope of what an element holds. */
+/** Returns the scope of an element's content. */
 export function heldScope(of: MovableScope, key: string): Scope<unknown> {
   return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
 }
@@ -149,19 +146,16 @@ function rowDelta(delta: ProductState, { key, parts }: HeldPlace): MovableListSt
   return [parts.slots.bottom, champSingle(key, delta)]
 }
 
-/**
- * Where fresh slots go: directly behind a slot, or behind the deleted slots that follow an element's key or the start.
- */
+/** The left neighbour of new slots: exactly a slot, or the tombstones that follow an element's key or the start. */
 export type Left = Dot | string | undefined
 
-/** The delta of fresh slots. */
 function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number, held: readonly string[]): Slots {
   const { writer } = scope
   const state = scope.peek()
   const editor = edit(slotsOf(state), null)
   const first = held.slice(0, 1)
   const behind = typeof left === 'string' ? placeOf(champGet(elementsOf(state), left)) : undefined
-  // Only where the first one hangs is asked: the editor is thrown away.
+  // Only the parent of the first slot is needed, so the editor is discarded.
   const { parentId, parentCounter, side } =
     typeof left === 'object' && isFound(editor, left)
       ? insertBehind(editor, writer, counter, first)
@@ -169,7 +163,7 @@ function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number,
   return insertDelta<readonly unknown[]>(makePiece(writer, counter, held.length, parentId, parentCounter, side, held))
 }
 
-/** Deletions of slots, ascending by dot: a range of consecutive ones takes one dot. */
+/** Creates the deletions for sorted slots. Consecutive slots share one dot. */
 function deletionsOf(scope: Scope<MovableListState>, slots: readonly Dot[]): Deletion[] {
   const deletions: Deletion[] = []
   for (let i = 0; i < slots.length; ) {

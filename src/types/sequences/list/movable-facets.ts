@@ -1,6 +1,4 @@
-/**
- * Reconcile and reasons of movable lists.
- */
+/** Reconcile and `why` for movable lists. */
 
 import { valuesEqual } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
@@ -27,7 +25,6 @@ import { lengthOf } from './movable-index'
 import { elementsOf, type MovableListState, type MovableParts, placeOf, positionOf } from './movable-state'
 import { undoMovable } from './movable-undo'
 
-/** The facets of movable lists. */
 export function movableFacets(
   parts: MovableParts,
   view: ElementType['view'],
@@ -57,7 +54,7 @@ export function movableFacets(
   }
 }
 
-/** The latest move of each element that shows and what it holds; moves that lost, and what deletions did not see. */
+/** The winners are each visible element's latest move and content. Lost moves and edits of deleted elements lose. */
 function whyMovable(facets: Facets<unknown>, state: MovableListState): Explanation {
   const winners: Contribution[] = []
   const losers: Contribution[] = []
@@ -73,11 +70,10 @@ function whyMovable(facets: Facets<unknown>, state: MovableListState): Explanati
   return { winners, losers }
 }
 
-/** What is known of the elements. */
 interface ElementType {
   readonly parts: MovableParts
   readonly view: (state: MovableListState) => readonly unknown[]
-  /** The facets of what an element holds. */
+  /** The facets of an element's content. */
   readonly facets: Facets<unknown>
   /** True if that is a plain value. */
   readonly isPlain: boolean

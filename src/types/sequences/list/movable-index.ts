@@ -1,8 +1,8 @@
 /**
- * Converts between the indices of a movable list's elements and those of its slots, some of which are hidden.
+ * Converts between the indices of a movable list's elements and those of its slots (see `movable-state.ts`).
  *
- * The hidden slots of a state are cached in list order and handed on with each join. A conversion is O(log h · log n)
- * for h of them.
+ * They differ by the hidden slots, which belong to lost moves and deleted elements. These are cached in list order, and
+ * each join updates the cache. A conversion is O(log h · log n) for h hidden slots.
  */
 
 import { compareDots, type Dot } from '../../../clocks/dot'
@@ -34,7 +34,7 @@ const none: Sorted = /* @__PURE__ */ bTree<Dot, null>({ zero: null, of: () => nu
  */
 const unsortedMax = 64
 
-/** Returns the index of a slot among all that stand, or -1. */
+/** Returns the index of a slot among the live slots, including hidden ones, or -1. */
 export function slotIndex(state: MovableListState, slot: Dot): number {
   const editor = edit(slotsOf(state), null)
   return isFound(editor, slot) && spanAt(editor.path).isLive ? indexAtPath(editor.path) : -1
@@ -64,7 +64,7 @@ function hiddenSlots(state: MovableListState): Sorted {
   return sorted
 }
 
-/** Returns the same join, which also hands on the hidden slots. */
+/** Wraps a join so that it carries the cache of hidden slots over to its result. */
 export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
   return (a, b, seenByA, seenByB, owner) => {
     const found = known.get(a)
@@ -96,7 +96,6 @@ function losesParents(before: Slots, after: Slots): boolean {
   return unsharedItems(before.pending.pieces, after.pending.pieces).some(piece => isFound(edit(before, null), piece))
 }
 
-/** Returns how many elements show. */
 export function lengthOf(state: MovableListState): number {
   return slotsOf(state).root.visible - bTreeSize(hiddenSlots(state))
 }

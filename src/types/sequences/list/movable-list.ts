@@ -138,7 +138,7 @@ function descriptorOf(
   }
 }
 
-/** The mutators share their functions: they are made for every change. */
+/** The methods are on shared prototypes, because an edit object is created for every change. */
 interface Open extends MovableEdit, MovableScope {}
 
 const methods: MovableEdit & ThisType<Open> = {

@@ -1,11 +1,11 @@
 /**
- * What a movable list remembers: a sequence of slots, and for each element whether it is there and which slot it has.
+ * The state of a movable list: a sequence of *slots*, and a map from element keys to presence, position and content.
  *
- * Each insertion and each move makes a fresh slot, so a slot is of one element for ever. The position of an element is
- * a store of stamped dots, which are those of slots: of moves that have not seen each other the one with the largest
- * stamp wins, and the slots of the others are *hidden*. What takes an entry from a position deletes its slot as well,
- * so a slot stands if and only if a position names it. Hence the elements alone tell which slots are hidden. An element
- * that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
+ * Each insertion or move creates a new slot, which belongs to one element permanently. An element's position is a
+ * multi-value register of slots. Among concurrent moves the latest timestamp wins, and the losing slots are *hidden*.
+ *
+ * Invariant: a slot is live exactly while a position refers to it. So the hidden slots follow from the elements alone.
+ * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
 import { addRange, type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { type Dot, dotText } from '../../../clocks/dot'
@@ -24,12 +24,9 @@ import type { SequenceState } from '../state'
 import { markAllDeleted } from '../tombstones'
 import { eachLiveSpan } from './list-view'
 
-/**
- * For each slot the key of its element; empty where it is the slot that the element was inserted with, whose dot is the
- * key.
- */
+/** Each slot contains its element's key. An element's first slot contains '', because its dot is the key. */
 export type Slots = SequenceState<readonly unknown[]>
-/** The elements by key: presence, position, and what the element holds. */
+/** The elements by key, each as `[presence, position, content]`. */
 export type Elements = DotMap<string, ProductState>
 /** The internal state of a movable list: its slots and its elements. Treat it as opaque. */
 export type MovableListState = ProductState
@@ -38,21 +35,20 @@ export type MovableListState = ProductState
 export interface MovableParts {
   readonly child: AnyCausalCrdt
   readonly rule: ConflictRule
-  /** What stands under the key of an element. */
+  /** The type of one entry of `elements`. */
   readonly element: Crdt<ProductState, unknown, unknown>
   readonly elements: DotMapParts<string, ProductState>
   readonly slots: SequenceParts<readonly unknown[]>
   readonly whole: ProductParts
 }
 
-/** The parts over one type of child. */
 export function movableParts(child: AnyCausalCrdt, rule: ConflictRule): MovableParts {
   const held = productParts([marksType(), positionType, child])
   const element = { ...held, alive: isPresent } as unknown as MovableParts['element'] & AnyCausalCrdt
   const map = dotMapParts<string, typeof element>(element, isText)
   const elements: typeof map = {
     ...map,
-    // Never in place, so that a state with other elements is another object.
+    // Never in place, because caches detect changed elements by identity.
     join: (a, b, seenByA, seenByB) => map.join(a, b, seenByA, seenByB, null),
   }
   const slots = { ...sequenceParts(valueContent), alive: () => false }
@@ -64,7 +60,7 @@ export function movableParts(child: AnyCausalCrdt, rule: ConflictRule): MovableP
   return { child, rule, element, elements, slots, whole }
 }
 
-/** Which slots an element has, by their dots; the latest counts. */
+/** The dot of each entry is also the dot of a slot. The latest entry wins. */
 const positionType = /* @__PURE__ */ dotFunType<undefined, undefined, undefined>({
   tag: 'position',
   view: () => undefined,
@@ -74,32 +70,28 @@ const positionType = /* @__PURE__ */ dotFunType<undefined, undefined, undefined>
   readValue: () => undefined,
 })
 
-/** The slots of a list. */
 export function slotsOf(state: MovableListState): Slots {
   return state[0] as Slots
 }
 
-/** The elements of a list. */
 export function elementsOf(state: MovableListState): Elements {
   return state[1] as Elements
 }
 
-/** The writes of the position of an element. */
 export function positionOf(element: ProductState): DotFun<undefined> {
   return element[1] as DotFun<undefined>
 }
 
-/** The dot of the slot at which an element shows; undefined where it was deleted. */
+/** Returns the winning slot of an element; undefined if the element is deleted. */
 export function placeOf(element: ProductState | undefined): DotEntry<undefined> | undefined {
   return element !== undefined && isPresent(element) ? latestEntry(positionOf(element)) : undefined
 }
 
-/** The key of the element of a slot, given what the slot holds. */
 export function keyOfSlot(held: unknown, slot: Dot): string {
   return held === '' ? dotText(slot) : String(held)
 }
 
-/** The keys of the elements that show, in order. O(n). */
+/** Returns the keys of the visible elements in order. O(n). */
 export function keysInOrder(state: MovableListState): string[] {
   const elements = elementsOf(state)
   const keys: string[] = []
@@ -116,8 +108,8 @@ export function keysInOrder(state: MovableListState): string[] {
 }
 
 /**
- * Drops stable writes of positions that lost to another stable one, and those of deleted elements, with their slots:
- * whoever moves the element later, or brings it back, replaces all of them. Clears expired elements.
+ * Drops the stable positions that lost to another stable one or belong to deleted elements, with their slots. That is
+ * safe, because a later move or undo replaces them all. Also clears elements whose deletion is final.
  */
 function withoutLosers(
   state: MovableListState,

@@ -28,10 +28,7 @@ interface ListUndo extends MovableScope, RowUndo {
   readonly before: MovableListState
 }
 
-/**
- * Deletes what the change inserted, unless others have edited or moved it. Puts what it moved or deleted back at its
- * old slot.
- */
+/** Deletes inserted elements, unless another writer has edited or moved them. Restores moved and deleted ones. */
 export function undoMovable(undo: ListUndo, after: MovableListState): void {
   const { parts, before } = undo
   const { bottom } = parts.element
@@ -123,9 +120,7 @@ function leftOf(undo: ListUndo, slot: Dot): Left {
   return undefined
 }
 
-/**
- * Returns the positions of an element that are among `made`, or that an undo has put in their place, with their stamp.
- */
+/** Returns the live positions of an element that are among `made`, or that an undo wrote to replace one of them. */
 function standing(undo: ListUndo, now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
   const names = made.map(slot => undo.restored.find(nameOf(slot)))
   const stamps = isCopy(undo, now, then) ? made.map(({ stamp }) => stamp) : []
@@ -133,8 +128,7 @@ function standing(undo: ListUndo, now: Row, then: Row, made: DotFun<undefined>):
 }
 
 /**
- * Names a position among restored dots: an insertion writes a position and a value by one dot, which must not be mixed
- * up.
+ * Returns the key of a position in `restored`. It is negated, because an insertion uses one dot for position and value.
  */
 function nameOf({ id, counter }: Dot): Dot {
   return { id, counter: -counter }

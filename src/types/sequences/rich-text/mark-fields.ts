@@ -1,9 +1,9 @@
 /**
  * Reads marks whose fields merge one by one, such as the type and the attributes of a block.
  *
- * An editor writes such a mark three times: the whole value, a note, and a patch for each field that it changed. The
- * value is the note's base with all patches. If the winning whole value has no note, a program or an earlier release
- * wrote it, and it counts alone. See docs/internals/editors.md for the names of these operations.
+ * An editor writes three things: the whole value, a *note* with the base value, and a *patch* for each changed field.
+ * The result is the base with all patches applied. If the winning whole value has no note, a program or an earlier
+ * release wrote it, and patches are ignored. See docs/internals/editors.md for the names of these operations.
  */
 import { dotText } from '../../../clocks/dot'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
@@ -12,7 +12,7 @@ import { labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 /** A mark as nested records. Undefined is the empty record. */
 export type Fields = Json | undefined
 
-/** What patches build on. `line` is the id of the line for a block, and empty for other marks. */
+/** The value that patches apply to. `line` is the id of the line for a block, and empty for other marks. */
 export type Origin = readonly [line: string | undefined, base: Fields, hasNote?: boolean]
 
 const paragraph = { type: 'paragraph' }

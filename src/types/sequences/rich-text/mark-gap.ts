@@ -1,9 +1,8 @@
 /**
- * The marks of text that is typed where marks begin or end on deleted letters.
+ * Finds the marks for text that is typed where marks begin or end on deleted characters.
  *
- * The text goes behind the tombstones, but continues the formatting of its left neighbour. Where that differs, it gets
- * operations of its own. An overlapping mark cannot be taken off a range, so there the text stays in front of the
- * tombstones.
+ * The text goes after the tombstones, but continues the formatting of its left neighbour. If that differs, it gets its
+ * own mark operations. An overlapping mark cannot be removed from a range, so then the text goes before the tombstones.
  */
 
 import type { Dot } from '../../../clocks/dot'
@@ -17,13 +16,13 @@ import { type Anchor, anchorAt, compareRanks, deletedName, type MarkEntry, type 
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
 
-/** A row of tombstones with anchors in it. */
+/** Consecutive tombstones with mark anchors among them. */
 interface MarkedGap {
-  /** The element behind which text has the right marks by itself; undefined for the start. */
+  /** Text inserted after this element inherits the right marks. Undefined is the start. */
   readonly edge: Dot | undefined
   /** Those marks, without the overlapping ones. */
   readonly values: Readonly<Record<string, Json>>
-  /** True if other overlapping marks apply behind the row, or the mark of a deleted line. */
+  /** True if the end of the gap has different overlapping marks, or is inside a deleted line. */
   readonly isBlocked: boolean
 }
 
@@ -51,9 +50,8 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
 /**
  * Returns the last tombstone in a gap after which a mark on a neighbour begins or ends. Before it, a link would grow.
  *
- * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches text that shows, and
- * no later one covers all of it. So text never hangs on a tombstone that a compaction drops. O(log n) for each anchor
- * in the gap.
+ * Source: "Peritext" (CSCW 2022), section 4.2. We differ: an operation counts only if it reaches visible text, and no
+ * later one covers all of it. So a tombstone that compaction drops never becomes a parent. O(log n) for each anchor.
  */
 function edgeBefore(state: RichTextState, index: number): Dot | undefined {
   const [text] = state

@@ -120,7 +120,7 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
   for (const entry of [...todo].sort(compareRanks)) {
     const { start, end, overlaps } = entry.value as MarkOp
     const isEnded = !isInForce(marks, referrers, entry)
-    // Only a foreign operation ends a mark that hides others.
+    // Only a faulty peer ends a non-overlapping mark. Finding the marks that it hid needs a rebuild.
     if (budget < 0 || (isEnded && !overlaps)) return undefined
     const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
     if (from === undefined || to === undefined) {
@@ -144,7 +144,7 @@ export function contestOf(entry: MarkEntry): unknown {
   return overlaps ? entry : name
 }
 
-/** Groups operations by their contest, in the given order. */
+/** Groups the operations that compete with each other, keeping their order. */
 export function contestsOf(entries: Iterable<MarkEntry>): Map<unknown, MarkEntry[]> {
   const contests = new Map<unknown, MarkEntry[]>()
   for (const entry of entries) contests.get(contestOf(entry))?.push(entry) ?? contests.set(contestOf(entry), [entry])
@@ -171,7 +171,7 @@ function built([text, marks]: RichTextState): Layout {
     if (from < to && end !== null) events.push({ place: to, op, anchor: end })
   })
   events.sort((a, b) => a.place - b.place)
-  // For each contest, the operations that have begun, ascending by rank. One that is over leaves when it is on top.
+  // For each group, the operations that have begun, ascending by rank. Finished ones are popped lazily.
   const contests = new Map<unknown, number[]>()
   const boundaries: Boundary[] = []
   let anchored: Anchored = null

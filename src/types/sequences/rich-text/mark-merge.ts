@@ -15,7 +15,7 @@ import { type MarkRange, rangeOf } from './mark-range'
 import type { OpenRich } from './rich-edit'
 import { ruleFor, writeOp } from './rich-state'
 
-/** What an editor marks: text that it just inserted, a set of items, or a line that continues another one. */
+/** The target of a mark: newly inserted text, a set of items, or a line that continues another one. */
 export type Merging = 'new' | 'set' | Origin | undefined
 
 const tight: Rule = { grows: 'none' }
@@ -55,7 +55,7 @@ export function mergeMark(
 
   /**
    * The patch of a line also covers the line feed of a concurrent split, and that of the next line for a concurrent
-   * join. The patch of a container instead covers the lines that others insert around this one.
+   * join. The patch of a container instead covers lines that are concurrently inserted around this one.
    */
   function reach(line: string): MarkRange {
     const next = lineFeedFrom(text, end, 1)

@@ -60,7 +60,6 @@ export const deletedName = '\x1f'
 /** The name of the operation on a line feed that several users may store. Its value is the id of the line. */
 export const standInName = '\x1fstandIn'
 
-/** Whether a value can be the name of a mark. */
 export function isMarkName(name: unknown): name is string {
   return typeof name === 'string' && name !== '__proto__' && isWellFormed(name)
 }
@@ -90,7 +89,6 @@ export type MarkEntry = DotEntry<MarkOp>
 /** The mark operations, keyed by their dots as strings. */
 export type MarkState = DotMap<string, DotFun<MarkOp>>
 
-/** Makes an operation; all are made here. */
 export function markOp(
   name: string,
   value: Json,
@@ -102,12 +100,11 @@ export function markOp(
   return { name, value, start, end, of, overlaps }
 }
 
-/** An anchor at an element. */
 export function anchorAt({ id, counter }: Dot, isAfter: boolean): Anchor {
   return { id, counter, isAfter }
 }
 
-/** The name of a mark for applications: it stays when the mark is brought back under another dot. */
+/** Returns the id of a mark that applications see. It stays the same when an undo rewrites the mark. */
 export function labelOf(entry: DotEntry<MarkOp>): string {
   return dotText(entry.value?.of ?? entry)
 }
@@ -117,7 +114,7 @@ export function labelDot({ id, counter, value }: DotEntry<MarkOp>): Dot {
   return value?.of ?? { id, counter }
 }
 
-/** Negative when `a` loses against `b`: by stamp, of equal ones by dot. */
+/** Orders operations by timestamp, then by dot. The higher rank wins. */
 export function compareRanks(a: DotEntry<unknown>, b: DotEntry<unknown>): number {
   return a.stamp - b.stamp || compareDots(a, b)
 }

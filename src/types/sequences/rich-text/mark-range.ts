@@ -1,9 +1,9 @@
 /**
- * Ranges of marks by element: the anchors of a range of indices.
+ * Converts a range of indices to the anchors of a mark.
  *
- * Source: Litt, Lim, Kleppmann & van Hardenberg, "Peritext" (CSCW 2022), section 3.2: what grows ends before the next
- * element, what does not ends behind its last one, and no mark grows at its start. An unmark ends where a mark would
- * begin: of what does not grow it reaches out to its neighbours on both sides.
+ * Source: Litt, Lim, Kleppmann & van Hardenberg, "Peritext" (CSCW 2022), section 3.2. A mark that grows ends before the
+ * next element; any other ends after its last element. No mark grows at its start. The removal of a mark that does not
+ * grow extends to the neighbours on both sides.
  */
 
 import type { Dot } from '../../../clocks/dot'
@@ -13,13 +13,12 @@ import { dotAtIndex, type Path, spanAt } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkRule } from './mark-op'
 
-/** Where a range begins and ends. */
 export interface MarkRange {
   readonly start: Anchor | null
   readonly end: Anchor | null
 }
 
-/** The range of the elements that show at indices `from … to - 1`, at least one. O(log n). */
+/** Returns the anchors for the non-empty range `from … to - 1`. O(log n). */
 export function rangeOf(state: TextState, from: number, to: number, rule: MarkRule, isUnmark: boolean): MarkRange {
   const isSticky = rule.grows === 'none' || rule.overlaps === true
   const beside = (index: number, isAfter: boolean): Anchor | null =>
@@ -30,13 +29,13 @@ export function rangeOf(state: TextState, from: number, to: number, rule: MarkRu
   }
 }
 
-/** An element by its place in the Fugue tree. */
+/** The position of an element in the Fugue tree. */
 export interface Located {
   readonly run: Run
   readonly offset: number
 }
 
-/** Where an element is, tombstones included; undefined when it is not placed. O(log n). */
+/** Finds an element, which may be a tombstone. Returns undefined if it is not in the tree. O(log n). */
 export function locate(state: TextState, dot: Dot): Located | undefined {
   const path = pathTo(state, dot)
   return path && locatedAt(path)

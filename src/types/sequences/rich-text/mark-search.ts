@@ -1,5 +1,5 @@
 /**
- * Finds all operations on a range, also those that others hide.
+ * Finds all mark operations on a range, including overridden ones.
  *
  * It reads the boundary tree as an interval tree. Each subtree caches the furthest end of its operations when a search
  * first needs it.

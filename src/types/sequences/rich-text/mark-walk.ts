@@ -1,8 +1,8 @@
 /**
- * Finds the places of all anchors in one walk over the spans.
+ * Finds the positions of all mark anchors in one pass over the spans.
  *
- * Anchors are looked up by the dots of each span, so nothing is sorted by position and nothing depends on indices of
- * another version. An operation whose anchors are not both here, in order, covers nothing.
+ * Anchors are looked up by the dots of each span, so no positions are compared. An operation covers nothing unless both
+ * of its anchors are present and in order.
  */
 
 import { dotText } from '../../../clocks/dot'
@@ -18,7 +18,7 @@ export interface AnchorRef {
   readonly counter: number
   readonly isAfter: boolean
   readonly isStart: boolean
-  /** Which operation it belongs to. */
+  /** The index of the operation in `MarkIndex.ops`. */
   readonly op: number
 }
 
@@ -29,7 +29,7 @@ export interface MarkIndex {
   readonly anchors: ReadonlyMap<ReplicaId, readonly AnchorRef[]>
 }
 
-/** The index of some operations: without those that are ended, and what ends them. O(m log m). */
+/** Indexes all operations, except removed overlapping marks and their removals. O(m log m). */
 export function indexMarks(state: MarkState): MarkIndex {
   const all = opsOf(state)
   const ended = new Set(all.map(endedBy))
@@ -48,7 +48,7 @@ export function indexMarks(state: MarkState): MarkIndex {
   return { ops, anchors }
 }
 
-/** The anchors at elements `from … to` of a writer, ascending. O(log m) and what is found. */
+/** Returns the anchors at a writer's elements `from … to`, ascending. O(log m + found). */
 function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
   const refs = anchors.get(id) ?? []
   return refs.slice(
@@ -57,16 +57,13 @@ function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: num
   )
 }
 
-/**
- * Where operations begin and end: `2i` before the element at place `i`, tombstones counted, `2i + 1` behind it; NaN
- * unknown.
- */
+/** The ends of each operation: `2i` is before element `i` (counting tombstones), `2i + 1` after it, NaN unknown. */
 export interface MarkPlaces {
   readonly starts: readonly number[]
   readonly ends: readonly number[]
 }
 
-/** The places of all operations. O(spans + anchors). */
+/** O(spans + anchors). */
 export function placesOfMarks<C extends Content>(root: Node<C>, index: MarkIndex): MarkPlaces {
   const starts = index.ops.map(({ value }) => (value?.start === null ? -1 : Number.NaN))
   const ends = index.ops.map(({ value }) => (value?.end === null ? Infinity : Number.NaN))

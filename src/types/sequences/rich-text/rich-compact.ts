@@ -1,9 +1,10 @@
 /**
- * What causal stability allows a rich text to drop: operations that never count again, then tombstones that none names.
+ * Compacts a rich text: drops mark operations that can never apply again, then tombstones that are not anchors.
  *
- * Who writes later has seen all stable operations. So a mark that a stable operation ends is void for good; what a
- * later stable operation of its name covers wholly never shows again; and an unmark that is older than all that may
- * still come, with no older mark below it, takes nothing off. Elements at which what is left begins or ends stay.
+ * Every later writer has seen all causally stable operations. So these can be dropped:
+ * - an overlapping mark that a stable operation has removed;
+ * - an operation that a later stable one of the same name covers completely;
+ * - a stable unmark with no older mark beneath it.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'
@@ -18,7 +19,7 @@ import { indexMarks, placesOfMarks } from './mark-walk'
 import { rangeIn } from './rich-changes'
 import type { RichTextState } from './rich-state'
 
-/** The state without what goes; the same reference when nothing does. O(n + m log m) for m operations. */
+/** Returns `state` itself if nothing is dropped. O(n + m log m) for m operations. */
 export function compactRich(state: RichTextState, horizon: CausalContext): RichTextState {
   const marks = compactMarks(state, horizon)
   const text = compactSequence(state[0], horizon, anchoredIn(marks))
@@ -47,7 +48,7 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext): Mar
   return gone.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
 }
 
-/** Marks that are ended for all, and what ends a mark that is not there any more. */
+/** Returns the overlapping marks whose removal is stable, and the removals that are no longer needed. */
 function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot[] {
   return opsOf(marks).flatMap(entry => {
     const key = endedBy(entry)
@@ -58,7 +59,7 @@ function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot
   })
 }
 
-/** Those of the operations of one name, ascending by rank, that never count again. */
+/** Returns the operations that can never apply again. `ops` share one name, and ascend by rank. */
 function idleOps(
   places: ReadonlyMap<MarkEntry, Ranges[number]>,
   ops: readonly MarkEntry[],
@@ -79,9 +80,9 @@ function idleOps(
     if (idle.has(op)) continue
     const [from, to] = places.get(op) as Ranges[number]
     const { start, end, value } = op.value as MarkOp
-    // A note names its unmark, so that must stay.
+    // A note (see `mark-fields.ts`) refers to its unmark, so that must stay.
     const isFree = !hasNotes && value === null && isStable(op) && !start?.isAfter && !end?.isAfter
-    // Where an anchor is missing, the places are not known, and it may lie anywhere.
+    // An operation with a missing anchor may cover anything.
     if (isFree && from < to && reach(below, to - 1) <= from) idle.add(op)
     else addRange(below, Number.isNaN(from) ? -Infinity : from, Number.isNaN(to) ? Infinity : to)
   }
@@ -91,7 +92,7 @@ function idleOps(
 /** Ranges of which none contains another, so both their starts and their ends ascend. */
 type Ranges = (readonly [from: number, to: number])[]
 
-/** Returns the furthest end of the ranges that start at a place or before it. */
+/** Returns the furthest end of the ranges that start at or before a position. */
 function reach(ranges: Ranges, place: number): number {
   return ranges[countLeading(ranges, range => range[0] <= place) - 1]?.[1] ?? -Infinity
 }

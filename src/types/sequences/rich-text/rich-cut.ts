@@ -7,8 +7,8 @@ import { textCutting } from '../cut'
 import type { RichTextState } from './rich-state'
 
 /**
- * A position is one of the text, or the number of operations that were taken. An empty part is `bottom` itself, as
- * decoders demand.
+ * Splits a large rich text for transfer: first the text, then the mark operations, where `at` is their offset. An empty
+ * part must be `bottom` itself, or decoders reject it.
  */
 export function richCutting(bottom: RichTextState): Cutting {
   const [noText, noMarks] = bottom

@@ -1,7 +1,4 @@
-/**
- * Marks the lines that a change deletes from a rich document, so that text which others type there keeps a line of its
- * own.
- */
+/** Marks the lines that a change deletes from a rich document, so that concurrently typed text keeps its own line. */
 import type { Dot } from '../../../clocks/dot'
 import type { Json } from '../../../codec/value'
 import type { Scope } from '../../contract'
@@ -43,13 +40,13 @@ export function markDeletedLines(
     for (const { index } of count > 0 ? textBetween(old, from, to).matchAll(/\n/g) : []) {
       const end = from + index + 1
       const lineFeed = dotAtIndex(old, end - 1)
-      // An undo leaves a line alone that others have joined since, and the lines that were inserted before it.
+      // An undo skips a line that another user has joined since, and the lines that were inserted before it.
       if (isLineStart(old, start) && isShown(present ?? old, lineFeed))
         mark(end, (present ? behindSpacer : veryStart)(before, start), anchorAt(lineFeed, true))
       start = end
     }
-    // After a join, lines that others insert at that boundary would continue the first half. So would text in a deleted
-    // second half.
+    // After two lines are joined, concurrent lines at that boundary would continue the first half. So would text in a
+    // deleted second half.
     if (start > from && !isLineStart(old, from) && to < old.root.visible) {
       const end = isLineStart(old, to + 1) ? anchorAt(dotAtIndex(old, to), false) : behindSpacer(before, start)
       mark(start, veryStart(before, start), end)

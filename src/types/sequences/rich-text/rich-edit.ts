@@ -1,6 +1,4 @@
-/**
- * The mutators of a rich text: those of a text, with an eye on where marks end, and those of marks.
- */
+/** The edit methods of a rich text: text edits that respect the ends of marks, and edits of marks. */
 
 import type { Dot } from '../../../clocks/dot'
 import { checkValue } from '../../../codec/check-value'
@@ -51,7 +49,7 @@ export interface RichTextEdit<Name extends string = string> extends TextEdit {
   removeMark(id: string): void
 }
 
-/** The mutators share their functions: they are made for every change. */
+/** The methods are on a shared prototype, because an edit object is created for every change. */
 export interface OpenRich extends RichTextEdit {
   readonly scope: Scope<RichTextState>
   readonly kind: RichKind
@@ -63,7 +61,6 @@ export interface OpenRich extends RichTextEdit {
   setOverlapping(from: number, to: number, name: string, values: readonly Json[]): boolean
 }
 
-/** The mutators in a scope. */
 export function richEdit(scope: Scope<RichTextState>, kind: RichKind): RichTextEdit {
   return { __proto__: methods, scope, kind, plain: textEdit(textScope(scope, kind)) } as unknown as RichTextEdit
 }
@@ -159,7 +156,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
   },
 }
 
-/** Ends one mark that overlaps. */
+/** Removes one overlapping mark. */
 export function endMark(scope: Scope<RichTextState>, { id, counter, value }: DotEntry<MarkOp>): void {
   const { name, overlaps } = value as MarkOp
   if (overlaps) writeOp(scope, markOp(name, null, null, null, { id, counter }, true))
@@ -192,7 +189,7 @@ export function insertAfter({ scope, kind }: OpenRich, at: Dot | undefined, cont
   within.emit(insertDelta(piece), finish(editor))
 }
 
-/** Gives a range, which nothing divides, just these marks. */
+/** Gives a uniformly formatted range exactly these marks. */
 function markExactly({ scope, kind }: OpenRich, from: number, to: number, wanted: MarkValues): void {
   const winners = winnersOf(scope.read(), from)
   const now = marksFrom(winners)
@@ -220,7 +217,7 @@ function ruleOf(kind: RichKind, what: string, name: string): Rule {
   throw wrong(what, kind.isOpen ? 'a well-formed mark name other than __proto__' : known, name)
 }
 
-/** The range, pairs that it cuts included; null when it is empty. */
+/** Validates a range and widens it to whole surrogate pairs. Returns null if it is empty. */
 function checkRange(scope: Scope<RichTextState>, what: string, from: number, to: number): [number, number] | null {
   const [text] = scope.peek()
   const { visible } = text.root

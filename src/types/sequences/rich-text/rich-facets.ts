@@ -1,6 +1,4 @@
-/**
- * Plain next values and reasons of rich texts; undo stands in `rich-undo.ts`.
- */
+/** Reconcile and `why` for rich texts. */
 
 import { checkValue } from '../../../codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
@@ -18,12 +16,11 @@ import { richEdit, writeRange } from './rich-edit'
 import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
 import type { RichSpan, RichValue } from './rich-view'
 
-/** From one index to another. */
 type Range = [from: number, to: number]
 
 /**
- * Makes the text and the marks those of a plain next value: spans, the view of a rich text with other spans or another
- * text, or a text alone, which leaves the marks where they are. Ids of marks that are not there are given anew.
+ * Edits a rich text until it equals `next`: an array of spans, a rich text value, or a string. A string leaves the
+ * marks alone. Overlapping marks with unknown ids get new ones.
  */
 export function reconcileRich(
   scope: Scope<RichTextState>,
@@ -66,7 +63,7 @@ function readSpan(span: unknown, kind: RichKind, keyOf: KeyOf): RichSpan {
   return { text, marks: checked }
 }
 
-/** Marks and unmarks what differs in marks that do not overlap. */
+/** Reconciles the marks that do not overlap. */
 function reconcileValues(scope: Scope<RichTextState>, wanted: readonly RichSpan[], kind: RichKind): void {
   const state = scope.read()
   const edits = new Map<string, { from: number; to: number; readonly value: Json }[]>()
@@ -115,10 +112,7 @@ function reconcileSets(
   }
 }
 
-/**
- * Leaves out marks that are there under another id: ids of marks that others made, or that were made anew, cannot be
- * had.
- */
+/** Skips marks that already exist under another id. Ids cannot be chosen, so rewriting them would gain nothing. */
 function dropTwins(ours: Map<string, Overlapping>, theirs: Map<string, Overlapping>): void {
   for (const [id, next] of theirs) {
     const twin = !ours.has(id) && [...ours].find(([known, now]) => !theirs.has(known) && valuesEqual(now, next))
@@ -146,7 +140,7 @@ function setsIn(spans: readonly RichSpan[], name: string): Map<string, Overlappi
   return sets
 }
 
-/** The letters and the operations that show, and those that do not. */
+/** The winners are the visible characters and the operations that format them. */
 export function whyRich(state: RichTextState): ReturnType<Facets<unknown>['why']> {
   const [text, marks] = state
   const shown = new Set(formatsIn(state, 0, text.root.visible).flatMap(format => format.winners))

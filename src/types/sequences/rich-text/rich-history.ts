@@ -1,9 +1,8 @@
 /**
- * Earlier versions of a rich document.
+ * Time travel for rich documents.
  *
- * Operations are only added, so the past is those with dots that had been seen, until a compaction drops some. A
- * document's compaction therefore raises the floor of its text, below which `at` refuses. A `richText` has no such
- * record, and no history.
+ * Mark operations are only added, so an earlier version is a subset of them, until compaction drops some. Compaction
+ * therefore raises the text's `floor`, below which `at` throws. A `richText` has no such record, and no history.
  */
 
 import { hasSeen, prefixOf } from '../../../clocks/causal-context'
@@ -20,7 +19,6 @@ import type { RichTextState } from './rich-state'
 
 type Rich = Crdt<RichTextState, unknown, unknown>
 
-/** The parts of a descriptor that give it history. */
 export function richHistory({ bottom, compact }: Rich): Pick<Rich, 'at' | 'compact'> {
   return {
     at(state, seen, isExact) {

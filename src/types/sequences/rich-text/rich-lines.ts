@@ -1,7 +1,8 @@
 /**
  * Keeps concurrent text and formats on their lines when an editor, an undo or `reconcile` changes a rich document.
  *
- * docs/internals/editors.md explains the spacers, the ids of lines, and the marks of deleted lines.
+ * A *spacer* is a tombstone at the start of a line, which separates text typed there from lines inserted before it. A
+ * *stand-in* is a line feed that replaces a concurrently deleted one. See docs/internals/editors.md.
  */
 import { type Dot, dotText } from '../../../clocks/dot'
 import type { Json } from '../../../codec/value'
@@ -76,7 +77,7 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
     if (newEnd === text.root.visible) break
     const [line = lineId(old, oldEnd), base] = originOf(winnersOf(before, oldEnd), 'block')
     setLine(edit, newEnd, line, base)
-    // If the start of the line is newer than its end, others may know only the second half. Then both halves keep the
+    // If the start of the line is newer than its end, peers may know only the second half. Then both halves keep the
     // id.
     const indices = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1, oldEnd]
     const [first, last, lineFeed] = indices.map(index => dotAtIndex(old, index)) as [Dot, Dot, Dot]
@@ -116,7 +117,7 @@ export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknow
     inverse(scope, before, after, restored) {
       const [present] = scope.read()
       flat.inverse(scope, before, after, restored)
-      // A line counts as deleted if the change had made all of it, whatever others have typed there since.
+      // A line counts as deleted if the change had created all of it, even if other users have typed there since.
       for (const [from, , step] of markDeletedLines(scope, after, textChanges(after[0], before[0]), present))
         if ('delete' in step && !isLineStart(after[0], from)) rejoin(edit(scope) as OpenRich, after, from)
       unmarkDeleted(scope, textChanges(present, scope.read()[0]), true)

@@ -35,7 +35,7 @@ export function repairsNear(state: RichTextState, first: number, last: number, o
     repairs.push({ retain: index - at }, step)
     at = index + Number('delete' in step)
   }
-  /** Brings back the deleted line feed at an anchor, if that is at `index` and inside a line. */
+  /** Restores the deleted line feed at an anchor, if that is at `index` and inside a line. */
   const restore = (after: Anchor | null, index: number, block: Json | undefined): void => {
     const hasBlock = block && block !== true
     // Editors end the last line themselves, as a paragraph.
@@ -46,7 +46,7 @@ export function repairsNear(state: RichTextState, first: number, last: number, o
   for (const { from, to, winners } of formatsNear(state, start, end)) {
     const deleted = opNamed(winners, deletedName)
     const line = opNamed(winners, standInName)?.value
-    // A stand-in that arrives may have its double anywhere after it.
+    // The duplicate of a newly received replacement line feed may be anywhere after it.
     if (line && to > start && to <= end && end < text.root.visible) return repairsNear(state, start, Infinity)
     // Text that was typed into a deleted line keeps that line, even if the lines around it were joined.
     if (deleted) {

@@ -1,6 +1,4 @@
-/**
- * A rich text's state: a text beside the operations that mark it, and how edits reach either.
- */
+/** The state of a rich text: a plain text and a set of mark operations. */
 import { dotText } from '../../../clocks/dot'
 import { champSingle } from '../../../core/collections/champ'
 import type { Crdt, Scope } from '../../contract'
@@ -13,10 +11,10 @@ import { succeeding } from './rich-cache'
 /** The internal state of a rich text. Treat it as opaque. */
 export type RichTextState = readonly [text: TextState, marks: MarkState]
 
-/** What the parts of one descriptor share. */
+/** The configuration of one rich text type. */
 export interface RichKind {
   readonly rules: Readonly<Record<string, Rule>>
-  /** Whether names without a rule are accepted. */
+  /** True if mark names without a rule are accepted. */
   readonly isOpen: boolean
   readonly marks: Crdt<MarkState, null, null, 'causal'>
 }
@@ -34,7 +32,7 @@ export function withNamesOf(kind: RichKind, state: RichTextState): RichKind {
   return { ...kind, rules }
 }
 
-/** The scope of the text, with what is edited in place handed on. */
+/** Returns the scope of the plain text. It forwards precomputed states, so that edits need no join. */
 export function textScope(scope: Scope<RichTextState>, { marks }: RichKind): Scope<TextState> {
   return {
     writer: scope.writer,
@@ -48,7 +46,7 @@ export function textScope(scope: Scope<RichTextState>, { marks }: RichKind): Sco
   }
 }
 
-/** Writes an operation, and gives its entry. O(log m). */
+/** Writes an operation, and returns its entry. O(log m). */
 export function writeOp(scope: Scope<RichTextState>, op: MarkOp, stamp: number = scope.stamp): DotEntry<MarkOp> {
   const entry = dotEntry(scope.writer, scope.take(), stamp, op)
   scope.emit([emptyState(), champSingle(dotText(entry), [entry])])

@@ -1,6 +1,4 @@
-/**
- * Collaborative rich text: a text, and marks that stay with the letters they were put on.
- */
+/** Collaborative rich text: a text with marks that stay attached to their characters. */
 import { InvariantError, show } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
 import type { Crdt } from '../../contract'
@@ -108,7 +106,7 @@ export function richType<Rules extends MarkRules>(
       const joined = parts.join(a, b, seenByA, seenByB, owner)
       return joined === a || joined === b || joined === parts.bottom ? joined : succeeding(a, joined)
     },
-    // Marks on nothing do not count.
+    // Marks without text do not count as content.
     alive: state => plain.alive(state[0]),
     compact: compactRich,
     view: view as RichText<Rules>['view'],

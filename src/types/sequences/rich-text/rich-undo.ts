@@ -1,9 +1,9 @@
 /**
- * Undo of rich texts: letters as in a text, marks by new operations.
+ * Undo for rich texts. Characters are restored as in a plain text, and are then still inside their marks.
  *
- * Revived letters are still within their marks. An operation is taken back by writing what lies beneath it, at a rank
- * just above its own, so whatever had won over it still wins. A new operation names the one that it repeats, so that an
- * undo of that one finds it, and comments keep their ids.
+ * A mark operation is undone by rewriting the value beneath it, at a rank just above its own. So any operation that won
+ * over it still wins. A new operation refers to the one that it repeats, so that a later undo finds it, and comments
+ * keep their ids.
  */
 
 import { compareDots, dotText } from '../../../clocks/dot'
@@ -123,10 +123,7 @@ function cancelled(entry: MarkEntry, { start, end }: Range): MarkOp {
   return markOp(opOf(entry).name, null, start, end, null)
 }
 
-/**
- * An operation of an earlier text, anchored at letters of the present one, which may be copies; none if they are
- * missing.
- */
+/** Re-anchors an operation in the current text, whose characters may be copies. Returns none if they are missing. */
 function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Restored): MarkEntry[] {
   const move = (anchor: Anchor | null, isStart: boolean): Anchor | null | undefined => {
     if (anchor === null || locate(to, anchor)) return anchor
@@ -216,14 +213,14 @@ function eachStack(
   visit(stack, last, null)
 }
 
-/** Gives copied letters the marks that the originals had. */
+/** Gives copied characters the marks that the originals had. */
 function restyle(scope: Scope<RichTextState>, before: RichTextState, [original, copy, length]: Copy): void {
   const state = scope.read()
   const first = indexOfAnchor(before[0], anchorAt(original, false)) as number
   const shift = (indexOfAnchor(state[0], anchorAt(copy, false)) as number) - first
   for (const old of formatsIn(before, first, first + length))
     for (const { from, to, winners } of formatsIn(state, old.from + shift, old.to + shift)) {
-      // The rules of a carried text do not tell whether a mark grows.
+      // The rules are unknown for a field of another schema version, so the anchor decides whether the mark grows.
       const rangeLike = (entry: MarkEntry): Range =>
         rangeOf(state[0], from, to, { grows: opOf(entry).end?.isAfter ? 'none' : 'end' }, false)
       for (const entry of winners) {

@@ -14,7 +14,7 @@ import { left, right, runLengthMax } from '../run'
 import { makePiece, type Piece } from '../state'
 import type { EditDelta, editDelta } from './edit-delta'
 
-/** The `read` and the `write` of a text have this property. A custom type that replaces one of them loses its lane. */
+/** The `read` and `write` of a text have this property. A custom type that replaces either loses the fast path. */
 export interface EditCodec {
   readonly editDelta?: typeof editDelta
 }
@@ -181,7 +181,7 @@ function varintsOf(bytes: Uint8Array): number[] {
   return numbers
 }
 
-/** Returns the offset after so many of those varints. */
+/** Returns the byte offset after `count` varints. */
 function offsetOf(bytes: Uint8Array, count: number): number {
   let at = 1
   for (let left = count; left > 0; at++) if ((bytes[at] as number) < 0x80) left--

@@ -53,7 +53,6 @@ function ordinaryDelta({ writer, deletions, piece }: EditDelta): State {
   return makeState(inserted.root, deleteDelta(writer, deletions).writerLogs, inserted.pending, inserted.floor)
 }
 
-/** Makes the delta of an edit. */
 export function editDelta(writer: ReplicaId, deletions: readonly Deletion[], piece?: Piece<string>): EditDelta {
   return new EditRecord(writer, deletions, piece) as unknown as EditDelta
 }

@@ -1,13 +1,11 @@
-/**
- * Finds the surrogate pairs of a text, which no edit may cut.
- */
+/** Finds surrogate pairs, which no edit may split, and line feeds in a text. */
 import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
 import type { SequenceState } from '../state'
 import { isHigh, isLow } from './unicode'
 
 type State = SequenceState<string>
 
-/** A range made larger where its ends would cut surrogate pairs. */
+/** Widens a range to whole surrogate pairs. */
 export function wholeUnits(state: State, from: number, to: number): { readonly from: number; readonly to: number } {
   return { from: pairStart(state, from), to: to + Number(cutsPair(state, to)) }
 }
@@ -17,7 +15,7 @@ export function pairStart(state: State, index: number): number {
   return cutsPair(state, index) ? index - 1 : index
 }
 
-/** Whether an index lies between the halves of a surrogate pair. */
+/** Returns true if an index lies between the halves of a surrogate pair. */
 export function cutsPair({ root }: State, index: number): boolean {
   return index > 0 && index < root.visible && isLow(unitIn(root, index)) && isHigh(unitIn(root, index - 1))
 }

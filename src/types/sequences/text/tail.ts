@@ -26,7 +26,7 @@ import { isSurrogate } from './unicode'
 
 type State = SequenceState<string>
 
-/** A text with a tail, which has typed or has deleted. */
+/** A text with a tail of either typed or deleted characters. */
 export interface Tail extends LazyState {
   /** The state without the tail. It has no tail itself. */
   readonly base: State
@@ -96,7 +96,7 @@ const TailRecord = /* @__PURE__ */ withPrototype(
       const to = from + (deleted?.length ?? 0)
       if (deleted !== undefined) deletes = addDeletion(deletes, deleted)
       else if (offset === 0) runs = addRun(runs, run)
-      // Reading a unit makes one string of the chain of keystrokes, which takes 32 bytes for each.
+      // `charCodeAt` makes the engine flatten the rope of keystrokes, which takes 32 bytes for each.
       const content = typed && typed.charCodeAt(0) >= 0 ? typed : (span.content as string).slice(from, to)
       putSpan(path, makeSpan(run, typed ? offset : offset + from, content.length, typed !== '', content), from, to)
       const writerLogs = setOf(base.writerLogs, writer, { runs, deletes })

@@ -1,7 +1,7 @@
 /**
- * What an editor has to do to a text to get from one version to another: retain, insert, delete.
+ * Computes the retain, insert and delete steps that take an editor from one version of a text to another.
  *
- * Both versions may be any: a later one, an earlier one, or one of another branch. What they share is skipped.
+ * The versions may be in any order, or on different branches. Shared subtrees are skipped.
  */
 import { isWellFormed } from '../../../clocks/replica-id'
 import { replacements } from '../myers'
@@ -15,7 +15,7 @@ export type TextChange = { readonly retain: number } | { readonly insert: string
 /** Any step, read without asking for its kind. */
 export type AnyStep = { readonly retain?: number; readonly insert?: string; readonly delete?: number }
 
-/** The steps from `older` to `newer`; nothing for equal texts. O(d log n) for versions that differ in d places. */
+/** Returns the steps from `older` to `newer`. O(d log n) for d differences. */
 export function textChanges(older: TextState, newer: TextState): readonly TextChange[] {
   return elementChanges(older, newer) ?? ofTexts(viewText(older), viewText(newer))
 }
@@ -55,7 +55,7 @@ function stepsOf(retain: number, insert: string, count: number): TextChange[] {
   return [retain && { retain }, insert && { insert }, count && { delete: count }].filter(Boolean) as TextChange[]
 }
 
-/** Returns true if the steps keep surrogate pairs whole, as all do but those of foreign operations. */
+/** Returns true if the steps keep surrogate pairs whole. Only a faulty peer's edits split one. */
 function cutsNoPair(changes: readonly TextChange[], older: TextState, newer: TextState): boolean {
   let [from, at] = [0, 0]
   return changes.every(step => {
@@ -66,7 +66,7 @@ function cutsNoPair(changes: readonly TextChange[], older: TextState, newer: Tex
   })
 }
 
-/** The steps between two texts as strings. */
+/** Falls back to a diff of the strings. */
 function ofTexts(older: string, newer: string): readonly TextChange[] {
   let kept = 0
   return replacements(older.length, newer.length, (i, j) => older.charCodeAt(i) === newer.charCodeAt(j)).flatMap(

@@ -1,8 +1,8 @@
 /**
- * Joins texts, with a lane for the delta of one edit.
+ * Joins texts, with a fast path for the delta of one edit.
  *
  * Such a delta is applied as a local edit at the index of the element that it names. If that produces the same delta,
- * the state is the join. Concurrent edits at the same position produce another one, and go through the general join.
+ * the result is the join. Concurrent edits at the same position produce another one, and go through the general join.
  */
 import { hasSeen } from '../../../clocks/causal-context'
 import { getOf } from '../../../clocks/replica-map'
@@ -19,7 +19,6 @@ import { editTree, isTail } from './tail'
 
 type State = SequenceState<string>
 
-/** The join of two texts. */
 export function joinTexts(a: State, b: State, seenByA: Seen, seenByB: Seen, owner: object | null): State {
   const edited = touchesOnlyNamed(seenByB) && joinEdit(a, b, seenByA)
   if (edited) return edited

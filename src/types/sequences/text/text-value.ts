@@ -11,7 +11,7 @@ import { wellFormed } from './unicode'
 
 /** The text of each node. A node that has half of a surrogate pair is left out, and so are the nodes above it. */
 const texts = /* @__PURE__ */ new WeakMap<Node<string>, string>()
-/** Only foreign operations can have cut a pair. */
+/** The texts with lone surrogates replaced. Only a faulty peer's edits split a pair. */
 const repaired = /* @__PURE__ */ new WeakMap<Node<string>, string>()
 
 /** Returns the text that a state shows. O(log n) after an edit. */

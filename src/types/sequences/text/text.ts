@@ -1,6 +1,4 @@
-/**
- * Collaborative text: a sequence of UTF-16 units in Fugue order, every version of which is a value.
- */
+/** Collaborative text: a persistent sequence of UTF-16 units in Fugue order. */
 
 import type { Reader, Writer } from '../../../codec/format'
 import { InvariantError, show } from '../../../core/base/error'
@@ -82,7 +80,7 @@ export function text(): Text {
   return plainText()
 }
 
-/** All texts are of one type, so that schemas can be compared by their types. */
+/** All texts share one descriptor, so that schemas can compare their types by identity. */
 const plainText = /* @__PURE__ */ once((): Text => {
   const parts = sequenceParts(textContent)
   const write = (writer: Writer, state: TextState): void =>
@@ -104,7 +102,6 @@ const plainText = /* @__PURE__ */ once((): Text => {
   }
 })
 
-/** The mutators share their functions: they are made for every change. */
 interface OpenText extends TextEdit {
   readonly scope: Scope<TextState>
 }
@@ -130,7 +127,7 @@ const methods: TextEdit & ThisType<OpenText> = {
   },
 }
 
-/** The maker of mutators: a constructor whose prototype has them, since they are made for every change. */
+/** The methods are on a shared prototype, because an edit object is created for every change. */
 const OpenTextRecord = /* @__PURE__ */ withPrototype(
   class {
     constructor(readonly scope: Scope<TextState>) {}
@@ -165,22 +162,20 @@ function spliceText(scope: Scope<TextState>, what: string, index: number, count:
   scope.emit(edited.delta, joins ? undefined : edited.state)
 }
 
-/** The mutators in a scope. */
 export function textEdit(scope: Scope<TextState>): TextEdit {
   return new OpenTextRecord(scope) as unknown as TextEdit
 }
 
-/** Edits as few units as there are, whole surrogate pairs only; a middle that differs much is replaced. */
 export function reconcileText(scope: Scope<TextState>, next: unknown): void {
   if (typeof next !== 'string') refuse('a string', next)
   setText(textEdit(scope), viewText(scope.read()), next)
 }
 
-/** Edits a text that shows `now` until it shows `next`. */
+/** Applies the diff from the current string `now` to `next`. */
 export function setText(edit: Pick<TextEdit, 'replace'>, now: string, next: string): void {
   const wanted = wellFormed(next)
   if (now === wanted) return
-  // From the end, so that indices stay.
+  // Backwards, so that earlier indices stay valid.
   for (const { at, removed, from, to } of textReplacements(now, wanted).reverse())
     edit.replace(at, removed, wanted.slice(from, to))
 }
@@ -189,12 +184,7 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `Text ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
 }
 
-// What to replace in one string to get another one, without cutting surrogate pairs.
-
-/**
- * As few units as there are; a middle that differs much is one replacement. Those that would cut a surrogate pair are
- * moved outwards, and those that then touch are one.
- */
+/** Returns a diff of two strings. Replacements are widened to whole surrogate pairs, and merged if they then touch. */
 export function textReplacements(now: string, wanted: string): Replacement[] {
   const out: Replacement[] = []
   const found = replacements(now.length, wanted.length, (i, j) => now.charCodeAt(i) === wanted.charCodeAt(j))

@@ -1,9 +1,9 @@
 /**
- * What causal stability allows a tree to drop: moves that can no longer matter, and deleted nodes.
+ * Compacts a tree: drops superseded moves and deleted nodes.
  *
- * Whatever arrives later has a larger stamp than all that is stable. So the moves up to the first that is not stable
- * stand as they are for ever, and of them only the one that put each node where it is counts. A node in the trash goes
- * as well, unless a move that is not settled names something that is with it in the trash, and so may bring it back.
+ * Any future move has a later timestamp than all causally stable ones. So the moves before the first unstable one are
+ * final, and only each node's effective move is needed. A deleted subtree is dropped too, unless a later move refers to
+ * one of its nodes and might restore it.
  */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
@@ -17,7 +17,7 @@ import { opsOf, type Placed, placedBy, placeOf, replay } from './tree-log'
 import { type Moves, movesType, type NodeId, type Op, type Place } from './tree-moves'
 import { movesIn, type TreeSlot, type TreeState } from './tree-shape'
 
-/** The state without settled moves that do not count, and without settled trash. O(n log n). */
+/** O(n log n). */
 export function compactTree(kind: TreeKind, state: TreeState, horizon: Horizon): TreeState {
   const ops = opsOf(kind.shapes.of(state).log)
   const isOpen = (op: Op): boolean => !isSettled(horizon, op)
@@ -42,7 +42,7 @@ export function compactTree(kind: TreeKind, state: TreeState, horizon: Horizon):
   return compacted
 }
 
-/** Of each place, where the way up ends: at null in the tree, else at a node in the trash or one that is not known. */
+/** Returns a cached lookup of a node's topmost ancestor: null if it is visible, else a deleted or unknown node. */
 function ends(placed: Placed): (place: Place) => Place {
   const known = new Map<Place, Place>()
   return place => {
@@ -63,7 +63,7 @@ function ends(placed: Placed): (place: Place) => Place {
   }
 }
 
-/** By node, the dots of its moves that another settled one stands above, or that never took effect. */
+/** Returns, by node, the dots of final moves that were superseded or never took effect. */
 function deadMoves(settled: readonly Op[], placed: Placed): ReadonlyMap<NodeId, ReadonlySet<string>> {
   const dead = new Map<NodeId, Set<string>>()
   for (const op of settled) {
@@ -84,7 +84,7 @@ function withoutMoves({ slot }: TreeKind, of: TreeSlot, dead: ReadonlySet<string
   )
 }
 
-/** What is left of a node in the trash: nothing, unless what it holds cannot go as a whole, or not yet. */
+/** Clears a deleted node. Its content stays if it cannot be removed completely yet. */
 function emptied({ slot, child, rule }: TreeKind, of: TreeSlot, horizon: CausalContext): TreeSlot {
   const moves = movesIn(of)
   const left = moves.some(isLive) ? moves.filter(move => !isLive(move)) : moves

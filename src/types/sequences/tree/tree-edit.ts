@@ -45,20 +45,18 @@ export interface TreeEdit<ChildEdit> {
   clear(): void
 }
 
-/** What the edits of one descriptor need of it. */
+/** The configuration and caches of one tree type. */
 export interface TreeKind {
   readonly shapes: Shapes
   readonly slot: Crdt<TreeSlot, unknown, unknown, 'causal'>
   readonly child: AnyCausalCrdt | null
   readonly rule: ConflictRule
   view(state: TreeState): unknown
-  /** A fresh position between two. */
   readonly between: typeof positionBetween
 }
 
 type TreeScope = Scope<TreeState>
 
-/** The mutators in a scope; `whole` clears it. */
 export function treeEdit(
   kind: TreeKind,
   whole: Pick<Crdt<TreeState, unknown, unknown>, 'bottom' | 'clear' | 'alive'>,
@@ -91,7 +89,7 @@ export function treeEdit(
       if (isWithin(shape.placed, parent, id)) throw wrong('move', `a parent outside the subtree of ${id}`, parent)
       const row = rowOf(shape, parent)
       const op = champGet(shape.placed, id) as Op
-      // Where it stands in the row itself; behind all if it stands elsewhere.
+      // The node's current index among these siblings, or their number if it has another parent.
       const own = op.parent === parent ? indexIn(row, op) : bTreeSize(row)
       const at = checkIndex('move', index, bTreeSize(row) - (op.parent === parent ? 1 : 0))
       if (at === own && op.parent === parent) return
@@ -108,7 +106,7 @@ export function treeEdit(
   }
 }
 
-/** Puts a node, a new one if none is named, between two others that stand side by side but for itself. */
+/** Moves a node between two adjacent siblings. Creates a new node if `node` is undefined. */
 export function placeBetween(
   kind: TreeKind,
   scope: TreeScope,
@@ -126,10 +124,7 @@ export function placeBetween(
   return id
 }
 
-/**
- * Puts a node into the trash, wherever it is. Removes the marks that kept it, and the deletions that they have
- * overruled.
- */
+/** Deletes a node. Also removes its `keepMark` entries, and the earlier deletions that those have overruled. */
 export function putIntoTrash(kind: TreeKind, scope: TreeScope, node: NodeId): void {
   const moves = movesIn(champGet(scope.peek(), node))
   if (moves.some(isKeepMark))
@@ -147,13 +142,12 @@ export function removeMoves({ slot }: TreeKind, scope: TreeScope, node: NodeId, 
   scope.emit(champSingle(node, slot.bottom.with(0, removeLive(moves))))
 }
 
-/** The scope of what a node holds. */
 export function contentScope(kind: TreeKind, scope: TreeScope, node: NodeId): Scope<unknown> {
   const { slot, rule } = kind
   return partScope(keyScope(rule === 'keep' ? keeping(kind, scope, node) : scope, slot, node), slot.bottom, 1)
 }
 
-/** Returns a scope whose deltas keep a node that shows, and all above it, from concurrent deletions. */
+/** Returns a scope whose deltas protect a visible node and its ancestors from concurrent deletions. */
 function keeping({ shapes, slot }: TreeKind, scope: TreeScope, node: NodeId): TreeScope {
   return marking(scope, (delta, counter) => {
     const shape = shapes.of(scope.read())
@@ -187,7 +181,6 @@ function checkId(what: string, id: unknown): NodeId {
   return id
 }
 
-/** That a node can be named: what is in the trash is not there. */
 function checkShown(shape: Shape, what: string, place: NodeId | null): void {
   if (place !== null && !shows(shape, checkId(what, place)))
     throw wrong(what, 'the id of a node that exists and is not deleted', place)

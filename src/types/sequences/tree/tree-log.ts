@@ -21,7 +21,7 @@ export interface MoveLog {
 /** The moves of one node, newest first. */
 interface History {
   readonly op: Op
-  /** The move that holds after `op`: an older one, or none, if `op` was skipped. */
+  /** The move in effect after `op`: an older one, or none, if `op` was skipped. */
   readonly holding: Op | undefined
   readonly older: History | undefined
 }
@@ -80,7 +80,7 @@ function inOrder(a: Op, b: Op): number {
   return compareOps(a, b) || (a.node < b.node ? -1 : a.node > b.node ? 1 : 0)
 }
 
-/** Whether a node is `above` or stands somewhere below it. O(depth). */
+/** Returns true if `node` is `above` or one of its descendants. O(depth). */
 export function isWithin(placed: Placed, node: Place, above: NodeId): boolean {
   let at = node
   while (typeof at === 'string') {
@@ -90,13 +90,13 @@ export function isWithin(placed: Placed, node: Place, above: NodeId): boolean {
   return false
 }
 
-/** Below what a node stands; the trash for one of which nothing is known. O(log n). */
+/** Returns the parent of a node. An unknown node counts as deleted. O(log n). */
 export function placeOf(placed: Placed, node: NodeId): Place {
   const op = champGet(placed, node)
   return op === undefined ? false : op.parent
 }
 
-/** Whether a place is in the tree and not in the trash. O(depth). */
+/** Returns true if neither a node nor any of its ancestors is deleted. O(depth). */
 export function isShown(placed: Placed, place: Place): boolean {
   let at = place
   while (typeof at === 'string') at = placeOf(placed, at)
@@ -112,7 +112,6 @@ export function opsOf(log: MoveLog | null): Op[] {
   return ops.sort(inOrder)
 }
 
-/** The placement of a log. */
 export function placedBy(log: MoveLog | null): Placed {
   return log === null ? emptyChamp() : log.placed
 }

@@ -24,30 +24,26 @@ import { makeStep, type Position, type Step } from './tree-position'
 /** The id of a tree node, such as `3@alice`. */
 export type NodeId = string
 
-/** Below which node; null is above all roots, false is the trash. */
+/** The parent of a node: another node, null for a root, or false for a deleted node (the "trash"). */
 export type Place = NodeId | null | false
 
-/** Where a node is put; in the trash there is no order. */
+/** The target of a move. A deletion has an empty position. */
 export interface Move {
   readonly parent: Place
   readonly position: Position
-  /**
-   * Set for the mark of an edit under `onConflict: 'keep'`. It is no move; while it stands, moves into the trash do not
-   * count.
-   */
+  /** Marks an edit under `onConflict: 'keep'` instead of a move. While it is live, the node's deletions are ignored. */
   readonly keeps?: true
 }
 
 /** The moves of one node. */
 export type Moves = DotFun<Move>
 
-/** A move with all that its order and its effect need. */
+/** A move with its node, dot and timestamp. */
 export interface Op extends Dot, Move {
   readonly stamp: number
   readonly node: NodeId
 }
 
-/** Makes a move; all are made here. */
 export function makeMove(parent: Place, position: Position): Move {
   return { parent, position }
 }
@@ -65,12 +61,12 @@ export function countingMoves(moves: Moves): Moves {
   return moves.some(isKeepMark) ? moves.filter(move => move.value?.parent !== false) : moves
 }
 
-/** The total order in which moves take effect: the later stamp says more, whoever made it. */
+/** The total order in which moves are applied: by timestamp, then by dot. */
 export function compareOps(a: Op, b: Op): number {
   return a.stamp - b.stamp || compareDots(a, b)
 }
 
-/** Adds to two lists what has come to the moves of a node and what has gone. */
+/** Diffs two versions of a node's moves, and appends the results to `gone` and `come`. */
 export function compareMoves(node: NodeId, old: Moves, now: Moves, gone: Op[], come: Op[]): void {
   if (old === now) return
   let i = 0
@@ -95,7 +91,7 @@ function opOf(node: NodeId, { id, counter, stamp, value }: DotEntry<Move>): Op {
   return { id, counter, stamp, node, parent, position }
 }
 
-/** The moves of one node, as a type. What may go is for the whole tree to say. */
+/** The CRDT of one node's moves. Compaction needs the whole tree, so it is in `tree-compact.ts`. */
 export const movesType: Crdt<Moves, null, null, 'causal'> = {
   tag: 'tree.moves',
   version: 1,
@@ -118,7 +114,6 @@ export const movesType: Crdt<Moves, null, null, 'causal'> = {
   },
 }
 
-/** Whether a key is the text form of a dot. */
 export function isNodeId(key: Scalar): key is NodeId {
   return typeof key === 'string' && dotOf(key) !== undefined
 }
@@ -129,7 +124,7 @@ export function dotOf(node: NodeId): Dot | undefined {
   const counter = Number(node.slice(0, at))
   const id = node.slice(at + 1)
   const isDot = at > 0 && isReplicaId(id) && counter >= 1 && counter <= counterMax
-  // Numbers have many forms: only one is the text form.
+  // Rejects other spellings of the number, such as `01` or `1e3`.
   return isDot && dotText({ id, counter }) === node ? { id, counter } : undefined
 }
 
@@ -138,7 +133,7 @@ const inTrash = 1
 const below = 2
 const kept = 3
 
-/** The position without its last step's id and counter, which are those of the dot. */
+/** Omits the id and counter of the position's last step, which equal the move's dot. */
 function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
   const { parent, position, keeps } = value as Move
   writer.uint(keeps ? kept : parent === null ? above : parent === false ? inTrash : below)
@@ -158,7 +153,7 @@ function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
     writer.end()
   })
   const last = position[position.length - 1] as Step
-  // How far the chain reaches: nothing for one that begins here, which is most of them.
+  // Usually 0, because most moves start a new chain.
   writer.uint(counter - last.start)
   writer.uint(last.isLeft ? 1 : 0)
 }
@@ -185,7 +180,7 @@ function readCounter(reader: Reader, counter: number): number {
   return counter >= 1 && counter <= counterMax ? counter : reader.refuse('the counter of a dot', counter)
 }
 
-/** The first chain has nothing to stand left of. */
+/** The first step is always a right child of the root. */
 function readSide(reader: Reader, index: number): boolean {
   const side = reader.uint()
   return side > (index === 0 ? 0 : 1) ? reader.refuse('1 for left or 0 for right', side) : side === 1

@@ -1,36 +1,31 @@
 /**
- * Where a node stands among its siblings: a path in a Fugue tree, written out, so that a position needs no other to be
- * read.
+ * The position of a node among its siblings: a complete path in a Fugue tree, comparable without other state.
  *
- * In Fugue every element hangs left or right of another one, and the order is that of an in-order walk. Positions that
- * one replica makes one behind the other form a *chain*, which takes one step of a path however long it is: one that
- * grows right stands behind what hangs on its elements, one that grows left in front. Whoever inserts goes on with the
- * outermost chain of its own that fits, so replicas that append by turns make no long paths. All that can come between
- * two positions of a row inserted at once was made by somebody who knew the row: rows inserted at the same time do not
- * interleave.
+ * In Fugue, each element is a left or right child of another, and elements are ordered by an in-order walk. Consecutive
+ * positions of one replica form a *chain*, which takes one step of a path regardless of its length. A writer extends
+ * its own outermost chain that fits, so paths stay short when replicas take turns appending. Only a replica that has
+ * seen a series of insertions can insert between them, so concurrent series do not interleave.
  *
- * Source: Weidner & Kleppmann, "The Art of the Fugue" (2023). We differ: elements are not kept once nothing stands on
- * them, since each position holds its ancestors, as in list-positions; and a chain goes on also behind what hangs on
- * it.
+ * Source: Weidner & Kleppmann, "The Art of the Fugue" (2023). We differ: there are no tombstones, since each position
+ * contains its ancestors, as in list-positions. And a chain can be extended past the descendants of its last element.
  */
 import type { ReplicaId } from '../../../clocks/replica-id'
 
-/** One chain on the way to a position, and the element of it at which the way leaves, or ends. */
+/** One step of a path: a chain, and the element of it where the path branches off or ends. */
 export interface Step {
-  /** Whose chain it is; only this replica makes it longer. */
+  /** The owner of the chain. No other replica extends it. */
   readonly id: ReplicaId
   /** The counter of the dot that began it. */
   readonly start: number
-  /** On which side of the step before it hangs, and grows. */
+  /** True if the chain is a left child of the previous step. It grows in the same direction. */
   readonly isLeft: boolean
   /** The counter of the dot that made the element. */
   readonly at: number
 }
 
-/** The last step is that of the position's own dot; no steps is the place at which all others hang, right of it. */
+/** The last step has the position's own dot. The empty path is the root, which precedes all positions. */
 export type Position = readonly Step[]
 
-/** Makes a step; all are made here. */
 export function makeStep(id: ReplicaId, start: number, isLeft: boolean, at: number): Step {
   return { id, start, isLeft, at }
 }
@@ -42,7 +37,7 @@ export function comparePositions(a: Position, b: Position): number {
   const theirs = b[common]
   if (ours === undefined || theirs === undefined) {
     if (ours === theirs) return 0
-    // One hangs on the other.
+    // One is an ancestor of the other.
     const isLeft = (ours ?? theirs)?.isLeft === true
     return isLeft === (ours === undefined) ? 1 : -1
   }
@@ -73,7 +68,7 @@ export function positionBetween(
   const isLeft = after !== undefined && hangsRight(before, after)
   const [of, other] = isLeft ? [after, before] : [before, after ?? []]
   const common = sharedSteps(of, other)
-  // The outermost chain of this replica that grows the right way and does not hold the other neighbour.
+  // Finds this replica's outermost chain that grows in this direction and does not contain the other neighbour.
   const from = common < of.length && isSameChain(of[common], other[common]) ? common + 1 : common
   for (let k = from; k < of.length; k++) {
     const step = of[k] as Step
@@ -88,7 +83,7 @@ export function positionBetween(
 /** Undo and redo add a step each, up to this length. */
 const closeStepsMax = 12
 
-/** The same, but close behind `before`, so that it stays in front of positions that are vacant now. */
+/** Like `positionBetween`, but directly after `before`, so that it precedes positions that an undo may restore. */
 export function positionBehind(
   before: Position,
   after: Position | undefined,
@@ -100,10 +95,7 @@ export function positionBehind(
   return fits ? close : positionBetween(before, after, id, counter)
 }
 
-/**
- * Whether the later of two neighbours hangs right of the earlier one, stands further on in a chain that grows right, or
- * has passed one.
- */
+/** Returns true if `after` is a right descendant of `before`, or later in the same or an adjacent rightward chain. */
 function hangsRight(before: Position, after: Position): boolean {
   const common = sharedSteps(before, after)
   const step = after[common]
@@ -112,7 +104,7 @@ function hangsRight(before: Position, after: Position): boolean {
   return ours === undefined || isSameChain(ours, step) || (common >= nestedMax && !ours.isLeft)
 }
 
-/** How many steps, from the first on, are the same. */
+/** Returns the length of the common prefix. */
 function sharedSteps(a: Position, b: Position): number {
   let k = 0
   while (k < a.length && k < b.length && isSameChain(a[k], b[k]) && (a[k] as Step).at === (b[k] as Step).at) k++

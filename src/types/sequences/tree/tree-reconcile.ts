@@ -1,7 +1,4 @@
-/**
- * A forest of plain objects as edits of a tree: nodes with an id go where they are wanted, those without one are
- * created, and those that are not wanted go into the trash.
- */
+/** Turns plain objects into edits of a tree: moves nodes with an id, creates those without, and deletes the rest. */
 import { isPlainObject } from '../../../codec/value'
 import { champGet } from '../../../core/collections/champ'
 import type { FacetsOf, KeyOf, Scope } from '../../contract'
@@ -11,7 +8,7 @@ import { contentScope, placeBetween, putIntoTrash, type TreeKind } from './tree-
 import { isNodeId, type NodeId } from './tree-moves'
 import { childrenOf, type Shape, shows, type TreeState } from './tree-shape'
 
-/** A node as it is wanted. */
+/** A validated node of the input. */
 interface Wanted {
   readonly id: NodeId | undefined
   /** The field `value`, if there is one. */
@@ -19,10 +16,7 @@ interface Wanted {
   readonly children: readonly Wanted[]
 }
 
-/**
- * Turns the tree into a forest. The next value is the view, an object with `roots`, or the array of roots; a node is
- * `{ id?, value?, children? }`, without children if it names none.
- */
+/** Edits the tree until it equals `next`: an object with `roots`, or an array of `{ id?, value?, children? }`. */
 export function reconcileTree(
   kind: TreeKind,
   facetsOf: FacetsOf,
@@ -58,7 +52,7 @@ function reserveIds(scope: Scope<TreeState>, ids: ReadonlySet<NodeId>): void {
   if (missing > 0) scope.take(missing)
 }
 
-/** Puts the nodes of each row where they are wanted, rows from the top on: so no node is ever put below itself. */
+/** Arranges siblings top-down, so that no move can form a cycle. */
 function arrange(
   kind: TreeKind,
   scope: Scope<TreeState>,
@@ -88,7 +82,7 @@ function arrangeRow(
   const kept = longestIncreasing(here.map(i => indices.get(wanted[i]?.id as NodeId) as number))
   const stays = new Set(here.filter((_, i) => kept.has(i)))
   const nodes: NodeId[] = []
-  // The index of the node that was put last; nodes between that and the next one go later.
+  // The index of the previously arranged node. Unwanted siblings after it are moved or deleted later.
   let last = -1
   wanted.forEach(({ id }, i) => {
     const row = childrenOf(now(), place)
@@ -141,7 +135,7 @@ function eachWanted(wanted: readonly Wanted[], visit: (of: Wanted) => void): voi
   }
 }
 
-/** The nodes that show, parents before their children. */
+/** Visits the visible nodes, parents first. */
 function eachShown(shape: Shape, visit: (node: NodeId) => void): void {
   const rows = [childrenOf(shape, null)]
   for (const row of rows)

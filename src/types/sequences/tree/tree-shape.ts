@@ -21,13 +21,13 @@ export type TreeSlot = ProductState
 /** The internal state of a tree. Treat it as opaque. */
 export type TreeState = DotMap<NodeId, TreeSlot>
 
-/** Nodes that stand below one place, in order. */
+/** The children of one parent in order, each as its effective move. */
 export type Row = BTree<Op, null>
 
-/** The row below each place; that of the roots under null. */
+/** The children of each node. The roots are under null. */
 export type Children = Champ<NodeId | null, Row>
 
-/** What the moves of a state come to. */
+/** The result of applying all moves of a state. */
 export interface Shape {
   readonly state: TreeState
   readonly log: MoveLog | null
@@ -40,41 +40,38 @@ export interface Shape {
   seen: object | null
 }
 
-/** The shapes of states, and how they come about. */
+/** The cache of shapes. */
 export interface Shapes {
   /** The shape of a state that will not be changed in place any more. */
   of(state: TreeState): Shape
-  /** Says that a state was made from another one. */
+  /** Records that a state was derived from another one. */
   link(older: TreeState, newer: TreeState): void
 }
 
-/** How a log takes up and loses moves. */
+/** Removes and adds moves in a log. */
 export type Replay = (log: MoveLog | null, gone: readonly Op[], come: readonly Op[]) => MoveLog | null
 
-// All that rows sum up is how many nodes there are, which trees count by themselves.
+// Needs no measure, because a B-tree already counts its items.
 const noOne: Row = /* @__PURE__ */ bTree<Op, null>({ zero: null, of: () => null, plus: () => null })
 
-/** The moves in what stands under a node's id. */
 export function movesIn(slot: TreeSlot | undefined): Moves {
   return slot === undefined ? movesType.bottom : (slot[0] as Moves)
 }
 
-/** The row below a place. */
 export function rowOf({ children }: Pick<Shape, 'children'>, place: NodeId | null): Row {
   return champGet(children, place) ?? noOne
 }
 
-/** The same as an array. O(s). */
 export function childrenOf(shape: Shape, place: NodeId | null): readonly Op[] {
   return Array.from(bTreeItems(rowOf(shape, place)))
 }
 
-/** Where a move stands in a row, or would stand. O(log s). */
+/** Returns the index that a move has, or would have, among s siblings. O(log s). */
 export function indexIn(row: Row, op: Op): number {
   return bTreeBisect(row, other => byPosition(other, op) >= 0)
 }
 
-/** Whether a node is there to be seen. O(depth). */
+/** Returns true if a node exists and is not in a deleted subtree. O(depth). */
 export function shows({ placed }: Pick<Shape, 'placed'>, node: NodeId): boolean {
   return champGet(placed, node) !== undefined && isShown(placed, node)
 }
@@ -113,7 +110,7 @@ function derive(state: TreeState, base: Shape, replay: Replay): Shape {
   return { state, log, placed, children, seen: base.seen }
 }
 
-/** Who stands below whom, where nodes stand elsewhere than before. */
+/** Updates the children of all parents that have gained or lost a node. */
 function rearranged(children: Children, before: Placed, after: Placed): Children {
   const left = new Map<NodeId | null, Op[]>()
   const entered = new Map<NodeId | null, Op[]>()
@@ -140,7 +137,7 @@ function rearranged(children: Children, before: Placed, after: Placed): Children
 }
 
 function changedRow(row: Row, left: readonly Op[], entered: readonly Op[]): Row {
-  // Many changes at once, and a row is sorted anew.
+  // With many changes, sorting from scratch is faster.
   if (left.length + entered.length > 8 + bTreeSize(row) / 8) {
     const gone = new Set(left)
     const kept = Array.from(bTreeItems(row)).filter(op => !gone.has(op))

@@ -31,7 +31,7 @@ interface Undoing {
   readonly rebuilt: Set<NodeId>
 }
 
-/** Undoes what a change did and what still stands of it. */
+/** Undoes those effects of a change that have not been overridden since. */
 export function undoTree(
   kind: TreeKind,
   facetsOf: FacetsOf,
@@ -79,7 +79,7 @@ function addedMoves(from: Shape, to: Shape, node: NodeId): Op[] {
   return added
 }
 
-/** Returns the node's move of now if it is `op`, or one that an undo has put in its place. */
+/** Returns the node's effective move if that is `op`, or an undo's replacement for it. */
 function standing(undo: Undoing, op: Op | undefined): Op | undefined {
   const now = op && champGet(current(undo).placed, op.node)
   return now && (compareDots(now, op) === 0 || compareDots(now, undo.restored.find(dotOnly(op))) === 0)
@@ -115,7 +115,7 @@ function undoNode(undo: Undoing, old: Op, isRevoked: boolean): void {
   }
   const own = addedMoves(was, is, node)
   if (isRevoked) {
-    // A neighbour that has come back meanwhile may have passed its position.
+    // A left neighbour that was restored meanwhile may now be on its right.
     const now = standing(undo, old)
     if (now && anchorOf(undo, old, now) !== now) putBack(undo, old)
   }
@@ -164,7 +164,7 @@ function rebuild(undo: Undoing, root: Op): void {
   }
 }
 
-/** Returns the move to put a node behind: `at`, unless its left neighbour has come back behind that. */
+/** Returns the move to insert after: `at`, or the old left neighbour if that was restored further right. */
 function anchorOf(undo: Undoing, old: Op, at: Op): Op {
   if (old.parent === false || champGet(undo.was.placed, old.node) !== old) return at
   const row = rowOf(undo.was, old.parent)
@@ -206,7 +206,7 @@ function undoCreations(undo: Undoing, made: readonly Op[]): void {
     if (now && (champGet(was.placed, op.node) || isEmpty())) going.set(op.node, now)
   }
   for (const [node, last] of going) {
-    // The deletion comes directly after the node's last move, so any move that is still on its way wins.
+    // The deletion is ordered directly after the node's last move, so any concurrent move wins.
     const stamp = last.stamp + (scope.writer < last.id ? 1 : 0)
     putIntoTrash(kind, kind.rule || champGet(was.placed, node) ? scope : { ...scope, stamp }, node)
   }

@@ -1,7 +1,4 @@
-/**
- * What an application reads of a tree: frozen objects, of which those that differ from the version before are made
- * anew, with all above them.
- */
+/** The value of a tree: frozen objects. Only changed nodes and their ancestors are rebuilt for a new version. */
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
@@ -40,7 +37,7 @@ export interface TreeView<Value> {
   get(id: NodeId): TreeNode<Value> | undefined
 }
 
-/** The nodes of one shape, those in the trash included. */
+/** The cached values of all nodes of one version, including deleted ones. */
 interface Seen {
   readonly state: TreeState
   readonly placed: Placed
@@ -52,12 +49,12 @@ interface Seen {
 type Nodes = Champ<NodeId, TreeNode<unknown>>
 type Siblings = readonly TreeNode<unknown>[]
 
-/** The shapes and views of one descriptor's states; views hand their nodes on along the shapes. */
+/** Creates the `view` function of a tree type, and the cache through which versions share node values. */
 export function makeView(
   child: AnyCausalCrdt | null,
   replay: Replay,
 ): { readonly shapes: Shapes; readonly view: (state: TreeState) => TreeView<unknown> } {
-  // Versions that do not stem from each other find equal nodes here.
+  // Lets versions on different branches share equal nodes.
   const made = new WeakMap<Op, TreeNode<unknown>>()
   const shapes = makeShapes(replay)
   const contentOf = (state: TreeState, node: NodeId): unknown => {
@@ -106,16 +103,13 @@ export function makeView(
 /** A function of its own, so that `get` does not keep the previous view alive. */
 function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[]): TreeView<unknown> {
   const get = (id: NodeId) => (shows({ placed }, id) ? champGet(nodes, id) : undefined)
-  // Not one of the parts that are compared, copied and shown as JSON.
+  // `get` is not enumerable, so comparisons, copies and JSON ignore it.
   return Object.freeze(
     Object.defineProperty({ roots: Object.freeze(roots) } as TreeView<unknown>, 'get', { value: get }),
   )
 }
 
-/**
- * The nodes that differ from those of `last` or stand above such, children before their parents. `below` has them by
- * old and new parent.
- */
+/** Returns the changed nodes and their ancestors, children first. `below` groups them by old and new parent. */
 function changedNodes(
   shape: Shape,
   last: Seen | null,
@@ -144,7 +138,7 @@ function changedNodes(
   for (const node of [...touched, ...gone])
     for (const place of new Set([placeOf(placed, node), last !== null && placeOf(last.placed, node)]))
       if (below.get(place)?.push(node) === undefined) below.set(place, [node])
-  // All above a touched node are touched, so the way down from the tops leads to each of them.
+  // The set includes all ancestors, so a walk down from its topmost nodes reaches every member.
   const order: NodeId[] = []
   for (const node of touched) if (!touched.has(placeOf(placed, node) as NodeId)) order.push(node)
   for (const parent of order)
@@ -152,7 +146,7 @@ function changedNodes(
   return { order: [...order.reverse(), ...gone], below }
 }
 
-/** Returns the nodes below a place. That is `were`, the array of the last view, unless one of them differs. */
+/** Returns the values of a parent's children. Reuses `were`, the previous array, if none has changed. */
 function siblingsOf(
   shape: Shape,
   nodes: Nodes,

@@ -40,10 +40,9 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
   extends Crdt<TreeState, TreeView<TreeValue<Child>>, TreeEdit<TreeChildEdit<Child>>, 'causal'> {}
 
 // Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021),
-// sections 3 and
-// 4. We differ: a late move replays only the moves that it can affect (`tree-log.ts`). A state is a set of moves that
-// can be joined and cleared like any other. Siblings are ordered by positions in Fugue trees (Weidner & Kleppmann
-// 2023).
+// sections 3 and 4. We differ: a late move replays only the moves that it can affect (`tree-log.ts`). A state is a set
+// of moves that can be joined and cleared like any other. Siblings are ordered by positions in Fugue trees (Weidner &
+// Kleppmann 2023).
 // Cost: an edit is O(m + d log n) for m moves of the node and depth d. A view after an edit copies the array of
 // siblings at each level above it.
 /**
@@ -75,9 +74,7 @@ export function tree(child?: AnyCausalCrdt, options?: RowOptions): Tree<never> {
   return treeWith(child ?? null, treeRules, conflictRule('tree', child, options)) as Tree<never>
 }
 
-/**
- * How moves come to places, and siblings to positions; a parameter, so that tests can show what other rules come to.
- */
+/** The algorithms for applying moves and creating positions. Mutation tests replace them. */
 export interface TreeRules {
   readonly replay: Replay
   readonly between: typeof positionBetween
@@ -85,7 +82,6 @@ export interface TreeRules {
 
 const treeRules: TreeRules = { replay, between: positionBetween }
 
-/** The descriptor, by these rules. */
 export function treeWith(
   child: AnyCausalCrdt | null,
   rules: TreeRules = treeRules,
@@ -146,7 +142,7 @@ function treeFacets(kind: TreeKind, facetsOf: FacetsOf): Facets<TreeState> {
   }
 }
 
-/** The move that put each node where it is, and what the node holds; moves that do not count are losers. */
+/** The winners are each node's effective move and its content. All other moves are losers. */
 function whyTree({ shapes, child }: TreeKind, facetsOf: FacetsOf, state: TreeState): Explanation {
   const { placed } = shapes.of(state)
   const winners: Contribution[] = []
