@@ -1,20 +1,19 @@
 /**
- * Reports reads of weaker values while the function of a strong change runs, and `assume`, which allows them.
+ * Reports reads of weaker fields inside a strong update, which may be stale. `assume` allows such a read.
  *
- * One report for the whole process: `meldkit` and `meldkit/store`, as ES modules and as CommonJS, may be loaded as
- * separate copies. Left out: what the report says (`guarantees/strong/handle-warnings.ts`).
+ * The hook is global, because `meldkit` and `meldkit/store` may be loaded as separate ESM and CommonJS copies.
+ * `guarantees/strong/handle-warnings.ts` writes the warning.
  */
 
-/** Is called with the name of the field that is read, and its guarantee. */
 export type ReadReport = (field: string, guarantee: string) => void
 
-/** What handles call at each read, so it is one property of one object. */
+/** Handles check the hook on every read, so it is a single property of a single object. */
 export interface WeakerReads {
   /** Undefined unless the function of a strong change runs, during development. */
   read?: ReadReport | undefined
 }
 
-/** What all copies of Meldkit in a process share. */
+/** Shared by all copies of Meldkit in a process. */
 export const weakerReads: WeakerReads = /* @__PURE__ */ (() =>
   ((globalThis as { [key: symbol]: WeakerReads })[Symbol.for('meldkit')] ??= {}))()
 

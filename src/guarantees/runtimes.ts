@@ -8,7 +8,7 @@ import { lazy, present } from '../store/lazy'
 import type { Runtime } from '../store/runtime'
 import { localRuntime } from './eventual/handle'
 
-/** What a store knows of a guarantee before it loads its code. */
+/** The facts about a guarantee that a store needs before its code is loaded. */
 export interface RuntimeEntry {
   readonly code: Lazy<{ readonly runtime: Runtime }>
   /** The name of its part of the node, if it has one. */
@@ -22,7 +22,6 @@ export const strongCode = /* @__PURE__ */ lazy('strong data', () =>
   import('./strong/handle').then(code => code.ready()),
 )
 
-/** One line for each guarantee. */
 export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {
   eventual: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },
   causal: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },

@@ -1,4 +1,4 @@
-/** Schemas, and the types that sort their fields into sync classes. */
+/** Schemas, and the types that sort their fields into the two sync classes: eventual and causal data. */
 
 import type { AnyCrdt } from '../types/contract'
 import type { Guarantee, Guaranteed } from './catalog'
@@ -52,7 +52,7 @@ export type FieldsOf<S, G extends 'eventual' | 'causal'> = {
   readonly [Name in NamesOf<S, G>]: S[Name] extends { readonly type: infer T extends AnyCrdt } ? T : never
 }
 
-/** The class of a datum, as a value; undefined for data that are in none. */
+/** The runtime form of `ClassOf`. Returns undefined for weak, quorum and strong fields. */
 export function classOf(datum: Guaranteed): 'eventual' | 'causal' | undefined {
   if ('over' in datum) return datum.over
   switch (datum.guarantee) {

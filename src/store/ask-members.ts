@@ -1,8 +1,6 @@
 /**
- * What is asked of a store and answered later, since others must agree: each question has a slot, into which the node
- * puts the answer.
- *
- * Left out: which requests are answered at once (`context.ts`).
+ * Runs operations that need the members, such as strong reads and updates. It waits for enough connections, passes the
+ * request to the node, and resolves with the node's reply.
  */
 
 import { duration } from '../core/base/duration'
@@ -19,7 +17,6 @@ import { type ConnectionWatch, connectionWatch, membersMs, type Needed, unreache
 import type { AskOptions } from './receipt'
 import { checkDeadline, type Wait } from './waiters'
 
-/** A request that is answered later. */
 export interface Question {
   readonly request: NodeRequest & { readonly key?: string }
   /** True if it changes nothing, so that its outcome is never `unknown`. */
@@ -28,9 +25,9 @@ export interface Question {
   readonly needed?: Needed
   /** The members that its first round needs, if those are fewer. With a deadline, it starts once it reaches them. */
   readonly neededFirst?: Needed
-  /** Returns what it must wait for before it starts; undefined if nothing. */
+  /** Returns the reason why it cannot start yet, or undefined if it can. */
   readonly missing?: () => string | undefined
-  /** Answers it in place of the members, as an engine does. */
+  /** Runs the operation without the members, as on an engine. */
   readonly instead?: (() => Promise<Outcome<NodeReply>>) | undefined
 }
 
@@ -71,7 +68,7 @@ function questions(store: StoreContext): Questions {
     watch: ConnectionWatch | undefined,
   ): Promise<Outcome<NodeReply>> {
     const { request, isRead, otherwise, needed, instead } = question
-    // What is resumed may have been done before.
+    // A retried operation may have taken effect in its earlier attempt.
     const notBegun = (reason: string) =>
       isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
@@ -96,7 +93,8 @@ function questions(store: StoreContext): Questions {
     store.assertOpen()
     const deadline = leftMs()
     const { name, shell } = store.currentNode()
-    // After an unknown outcome there is another writer, so that its row in the register stays for who resumes it.
+    // A register remembers one result per writer. After an unknown outcome a new writer id is used, so a retry still
+    // finds that result.
     const operation = options.operation ?? operationId(`${name}:${shell.state.life + unknowns}`, ++asked)
     const timed: NodeRequest & Timed =
       given === undefined ? request : { ...request, deadlineAtMs: startMs + duration(given) }
@@ -105,8 +103,7 @@ function questions(store: StoreContext): Questions {
     slots.set(operation, [...(slots.get(operation) ?? []), slot])
     shell.ask(operation, timed, options.operation !== undefined)
     const over = (reason: string) => {
-      // What is still tried would keep others of its datum waiting, and could be done twice when it is resumed
-      // elsewhere.
+      // An abandoned operation would block later ones on its field, and could apply twice if it is retried elsewhere.
       const isEnded = request.kind !== 'members' && slots.get(operation)?.length === 1
       const ended = isEnded ? end(operation) : undefined
       return slot.outcome ?? (isRead || ended?.kind === 'failed' ? failed(reason) : unknown(operation, reason))
@@ -123,19 +120,19 @@ function questions(store: StoreContext): Questions {
     }
   }
 
-  /** Nobody waits any more for what would be tried again. What the node says of it is certain. */
+  /** Cancels the retries of an operation. If the node replies `failed`, the operation has had no effect. */
   function end(operation: OperationId): Outcome<NodeReply> | undefined {
     const request = { kind: 'end', of: operation } as const
     try {
       return store.currentNode().shell.request(request)
     } catch {
-      // A recipe has ended its own wait, in the middle of a step.
+      // A recipe has aborted the signal in the middle of a step.
       soon(() => store.currentNode().shell.request(request))
       return undefined
     }
   }
 
-  /** Waits until nothing is missing, before anything is asked for; tells what was missing to the end. */
+  /** Waits for a precondition. Resolves to undefined once it holds, or to the reason for giving up. */
   async function awaited(
     missing: () => string | undefined,
     limits: Pick<Wait<unknown>, 'deadline' | 'signal'>,
@@ -171,10 +168,10 @@ function questions(store: StoreContext): Questions {
   }
 }
 
-/** Where the answer to one call is put. */
+/** Receives the node's reply for one caller. */
 interface Slot {
   outcome: Outcome<NodeReply> | undefined
   readonly isRead: boolean
-  /** Asks the next instance, for what is asked until it is answered. */
+  /** Resubmits a queued operation after the node has restarted. */
   readonly again: (() => void) | undefined
 }

@@ -1,6 +1,6 @@
 /**
- * What handles, receipts and members use of an open store, whichever instance of its node runs. `open-store.ts`
- * implements it.
+ * The interface between an open store and the handles of its fields. It stays valid when the store restarts its node.
+ * `open/open-store.ts` implements it.
  *
  * The functions here check the application's callbacks.
  */
@@ -29,32 +29,34 @@ export interface NodeInstance {
   readonly disk: Disk
 }
 
-/** What the parts of a store share. */
 export interface StoreContext extends StoreHost {
   readonly watchers: Watchers
   readonly waiters: Waiters
   /** The state of the node. `Added` is what the caller's part adds to it. */
   readonly state: <Added = unknown>() => NodeState & Added
   readonly currentNode: () => NodeInstance
-  /** The name under which others know this store now. */
+  /** Returns the current replica name. */
   readonly self: () => string
   /** @throws InvariantError `closed` when the store is closed, or is being closed. */
   readonly assertOpen: () => void
   readonly isClosed: boolean
   /**
-   * Makes a local change; gives its operation, if it did anything. Throws what the recipe throws. An undo names the
-   * dots that it reverts.
+   * Applies a local change, and returns its id, or undefined if nothing changed. Rethrows the recipe's error. An undo
+   * passes the ids of the changes that it reverts.
    */
   readonly change: (of: DataClass, recipe: (edit: never) => unknown, undoes?: CausalContext) => OperationId | undefined
   /** Makes a request that a part answers in the same step. Throws if it fails. */
   readonly take: <Request extends NodeRequest = ReplicatedRequest>(request: NoInfer<Request>) => void
-  /** Keeps strong data in place of the members. */
+  /** Set if an engine stores the strong data instead of the members. */
   readonly strong: EngineStrong | undefined
-  /** Brings eventual and causal data to others. */
+  /** Set if an engine syncs the eventual and causal data. */
   readonly relay: EngineRelay | undefined
-  /** Says for a message why the last connection was refused, if one was: mostly nobody listens to `onRefused`. */
+  /**
+   * Returns a sentence about the last refused connection, or ''. Errors include it, since few applications set
+   * `onRefused`.
+   */
   readonly refusal: () => string
-  /** True if there are peers that may say who the members are. */
+  /** True if the store has transports, so a peer may still send the list of members. */
   readonly isWaitedFor: boolean
   readonly firstSync: () => { readonly isDone: boolean }
   /** The undo records that the store found when it first got its storage. */
@@ -67,7 +69,7 @@ export interface StoreContext extends StoreHost {
   onChange?: (of: DataClass, before: NodeState) => void
 }
 
-/** A recipe whose error is kept: a node answers, it does not throw. */
+/** Wraps a recipe to capture its error for the caller, because the node turns errors into replies. */
 export function guard(recipe: (edit: never, value: never) => unknown) {
   let thrown: { readonly error: unknown } | undefined
   return {
@@ -84,15 +86,14 @@ export function guard(recipe: (edit: never, value: never) => unknown) {
 }
 
 /**
- * An unhandled rejection would end the process. Returns its argument, and if it is a promise, its error is told to
- * nobody: whoever called is told that a promise is none of use.
+ * Silences the rejection of a promise, which would end the process. The caller reports that promises are not allowed.
  */
 export function unheard<T>(given: T): T {
   if (given instanceof Promise) given.catch(() => {})
   return given
 }
 
-/** Refuses a promise with `argument`. */
+/** Throws an `InvariantError` with the code `argument` for a promise. */
 export function refusePromise(given: unknown, message: string): void {
   if (typeof (unheard(given) as { readonly then?: unknown } | null | undefined)?.then !== 'function') return
   throw new InvariantError('argument', message)

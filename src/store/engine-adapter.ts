@@ -1,15 +1,15 @@
 /**
- * What an engine must offer: a system that exists, such as etcd or Redis, in place of a store's own peers.
+ * The interfaces of engines: external systems, such as etcd or Redis, that store or sync data instead of peers.
  *
- * An engine has one or more of three capabilities, each an interface of its own, so that asking one for more than it
- * can give does not compile. Engines know keys and bytes only. Left out: what a store keeps in them
- * (`guarantees/strong/engine.ts`, `guarantees/eventual/engine.ts`, `guarantees/weak/engine.ts`), and the proof that an
- * engine keeps its word (`engineLaws` in `meldkit/laws`).
+ * Each of the three capabilities has its own interface, so using an engine for the wrong one does not compile. Engines
+ * handle only keys and bytes. The `engine.ts` files in `guarantees/` define the content, and `engineLaws` in
+ * `meldkit/laws` tests an engine.
  *
- * What holds for all of them: an engine is made without waiting, and connects when it is first asked or before, again
- * and again. It never throws or rejects because of the network. It serves one store, which closes it; a client that was
- * given to it ready made is left open. After `close`, which may be called twice, everything is `failed` and no listener
- * is called.
+ * Every engine follows these rules:
+ * - It is created synchronously, connects no later than its first call, and reconnects by itself.
+ * - It never throws or rejects because of the network.
+ * - It serves one store, which closes it. A client that the application passed in stays open.
+ * - After `close`, which may be called twice, every call is `failed` and no listener is called.
  */
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'

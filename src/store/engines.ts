@@ -1,6 +1,4 @@
-/**
- * The engines of a store: each in charge of the data that it can keep, ended together.
- */
+/** Connects each engine of a store to the guarantees that it serves, and starts and closes them together. */
 
 import { type EngineRelay, engineRelay } from '../guarantees/eventual/engine'
 import { type EngineStrong, engineStrong } from '../guarantees/strong/engine'
@@ -14,22 +12,20 @@ import type { EnginesStatus } from './status/status'
 
 export { checkEngines } from './options'
 
-/** What the engines of a store do for it. */
 export interface StoreEngines {
   readonly strong: EngineStrong | undefined
   readonly relay: EngineRelay | undefined
   readonly status: () => EnginesStatus
   /** The engine whose stream was read to its end. */
   readonly caughtUpWith: () => string | undefined
-  /** Ends them, when the node has said its last; the stream has an end of its own. */
+  /** Closes the strong and cache engines, after the node has stopped. The relay is closed separately. */
   readonly close: () => Promise<void>
   /** Calls `begin`, which starts the node, and then starts the engines. Rejects if they hold other types. */
   readonly around: (begin: () => Promise<void>, given: StoreOptions) => Promise<void>
-  /** Looks after each batch what is new. */
+  /** Publishes new changes. Called after each batch of events. */
   readonly look: () => void
 }
 
-/** Puts the engines of a store in charge. */
 export function enginesOf(
   context: StoreContext & { readonly close: () => Promise<void> },
   versions: OtherVersions,
@@ -41,7 +37,7 @@ export function enginesOf(
   const writer = () => `${context.self()}:${context.state().life}`
   const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
   const changeFilter = options.canApply && changeFilterOf(options.canApply, onError, plan)
-  // As members are asked three times while a bound lasts.
+  // Three heartbeats per staleness limit, like the polls of members.
   const provenMs = Math.floor(Math.min(...fieldsWith(plan, 'bounded').map(({ datum }) => datum.stalenessMs)) / 3)
   const relay =
     engine.relay &&

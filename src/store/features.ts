@@ -7,14 +7,13 @@ import { rowsCode } from './rows-code'
 
 const settling = /* @__PURE__ */ lazy('rejected changes', () => import('./rejected-change'))
 
-/** All such modules. */
 export const features = {
   // Loaded by `open`, with their option or fields
   engines: /* @__PURE__ */ lazy('engines', () => import('./engines')),
   observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./access/rules')),
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
-  // Loaded by their verb
+  // Loaded by their store method
   rows: rowsCode,
   backup: /* @__PURE__ */ lazy('backups', () => import('./persistence/backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),

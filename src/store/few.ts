@@ -1,14 +1,11 @@
-/**
- * Maps and sets that mostly have one entry or none, and take a table only for more. A server has a store for each
- * document, and a store has many of them.
- */
+/** Collections that use little memory while nearly empty. A server has a store per document, each with many of them. */
 
 const none = /* @__PURE__ */ Symbol('none')
 
-/** A `Map` for keys that are text or objects. */
+/** A `Map` for string or object keys that allocates a hash table only for its second entry. */
 export class FewMap<Key, Value> {
   size = 0
-  /** The only entry; `none` if there is none, or a table. */
+  /** The key of the only entry. `none` if the map is empty or uses `#table`. */
   #key: Key | typeof none = none
   #value: Value | undefined = undefined
   #table: Map<Key, Value> | undefined = undefined
@@ -63,7 +60,7 @@ export class FewMap<Key, Value> {
   }
 }
 
-/** A `Set` of text or objects. */
+/** The same for a `Set`. */
 export class FewSet<Item> extends FewMap<Item, true> {
   add(item: Item): void {
     this.set(item, true)

@@ -1,4 +1,4 @@
-/** What all node instances of a store share. `open-store.ts` implements it. */
+/** The services that a store keeps across restarts of its node. `open/open-store.ts` implements them. */
 
 import type { OperationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
@@ -25,7 +25,7 @@ export interface StoreHost {
   readonly onError: (error: unknown) => void
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
-  /** Called after a batch of events, when all their effects are under way. */
+  /** Called after a batch of events, once all their effects have started. */
   readonly settled: () => void
   /** Called when a peer has rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void

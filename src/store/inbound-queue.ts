@@ -1,18 +1,16 @@
-/**
- * What came from outside and waits to be taken in: one event at a time, and never so long that the page stands still.
- *
- * Left out: bounds on what waits. The connections stop reading before too much is here (`link.ts`).
- */
+/** Processes incoming events in time slices. */
 import { afterTurn, type Clock } from './platform'
 import { Queue } from './queue'
 
 /**
- * How long events are taken in before the event loop has a turn; the last of them may take as long again, which makes
- * half a frame.
+ * The time after which the queue yields to the event loop. If the last event takes as long again, that is half a frame.
  */
 const sliceMs = 4
 
-/** Processes events in the order in which they arrived. */
+/**
+ * Processes events in arrival order, in time slices that keep the page responsive. It needs no size limit, because
+ * connections stop reading before it grows too long (`connections/link.ts`).
+ */
 export class InboundQueue<Event> {
   readonly #events = new Queue<Event>()
   #whenIdle: (() => void)[] | undefined

@@ -32,7 +32,6 @@ export type { RecipeResult, StrongHandle, StrongRegisterHandle } from '../guaran
 export type { LiveRows, StrongRows } from '../guarantees/strong/handle-rows'
 export type { Applied, Said, WeakEdit, WeakHandle, WeakValue } from '../guarantees/weak/handle'
 export type { IncomingChange } from '../node/change-filter'
-// What a store is opened with, of its node
 export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
 export type { RowFilter } from '../node/rows/filter'
@@ -41,7 +40,6 @@ export { type FieldRules, rulesOf, type SchemaRules } from './access/content-rul
 export type { RowChange, RowRead, RowRules } from './access/row-rules'
 export type { RejectedChange, Rejection, RuledChange, Rules } from './access/rule-check'
 export { type CheckTokenOptions, checkToken, issueToken, type TokenClaims, type TokenOptions } from './access/token'
-// What transports and storages offer
 export {
   type CloseCode,
   type Connection,
@@ -58,7 +56,6 @@ export {
 } from './adapter'
 export type { CheckedSchema } from './checked-schema'
 export type { FrameLimits } from './connections/frame'
-// What is said between nodes before they sync
 export type { Grant, Permissions, Refusal } from './connections/grant'
 export type { Hello } from './connections/hello'
 export type { Admission, LinkEnd, LinkEvents, LinkedPeer } from './connections/link-events'
@@ -69,7 +66,6 @@ export {
   type LinkTimers,
   links,
 } from './connections/standalone-links'
-// What engines offer
 export {
   type CacheEngine,
   type EngineCopies,
@@ -88,7 +84,6 @@ export {
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'
-// What a store tells of its work
 export type {
   Around,
   ObservedCall,
@@ -116,7 +111,6 @@ export type {
   StorageStatus,
   StoreStatus,
 } from './status/status'
-// What an application holds
 export type {
   ChangedValues,
   ClassEdit,

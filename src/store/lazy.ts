@@ -83,7 +83,7 @@ const retryMsMax = 30_000
 export interface Suspended {
   /** Calls `resume` once the code is there. A failed load is reported once, and retried with backoff. */
   readonly add: (missing: NotLoadedError, resume: () => void) => void
-  /** Resolves when the loads under way have ended, well or not. */
+  /** Resolves when all running loads have succeeded or failed. */
   readonly settled: () => Promise<void>
   /** Returns true while some work has not been resumed. */
   readonly isWaiting: () => boolean

@@ -1,8 +1,7 @@
 /**
- * Objects whose properties are made when they are first read. A server has a store for each document, and uses little
- * of each.
+ * Objects whose properties are created on first access. A server has a store per document, and uses little of each.
  *
- * Objects of one kind share their getters, and with them the hidden class. Left out: what the properties are.
+ * Objects of one kind share their getters, and therefore their hidden class in V8.
  */
 
 interface Parts<Of> {
@@ -14,19 +13,19 @@ interface Holder<Of> {
   readonly [record: symbol]: Parts<Of>
 }
 
-/** What makes each property but `value`, which is read anew each time. */
+/** A factory for each property except `value`, which is computed on every access. */
 export type Makers<Of, T> = { readonly [Name in Exclude<keyof T, 'value'>]: (of: Of) => T[Name] }
 
-/** The getters of all kinds. */
+/** Lets `propertiesOf` recognize the getters created here. */
 const getters = /* @__PURE__ */ new WeakSet<object>()
 
-/** Returns what makes the objects of one kind: frozen, `value` first, the others in the order of `makers`. */
+/** Returns a factory of frozen objects. `value` is their first property, followed by those of `makers`. */
 export function madeWhenRead<Of, T extends { readonly value: unknown }>(
   value: (of: Of) => T['value'],
   makers: Makers<Of, T>,
 ): (of: Of) => T {
-  // A proxy of the object has it, too. With one symbol for all kinds, V8 would give each object but those of the first
-  // a class of its own.
+  // A symbol key also works through a proxy. Each kind needs its own, or V8 would give each object of the later kinds a
+  // separate hidden class.
   const record = Symbol('parts')
   const entries = Object.entries<(of: Of) => unknown>(makers)
   const propertyOf = (get: (this: Holder<Of>) => unknown): PropertyDescriptor => {
@@ -52,7 +51,7 @@ export function madeWhenRead<Of, T extends { readonly value: unknown }>(
   }
 }
 
-/** The properties of any object for a copy of it. Those that are made when they are read are made now. */
+/** Returns property descriptors for copying an object. Lazy properties are created now. */
 export function propertiesOf(target: object): { readonly [name: string]: PropertyDescriptor } {
   const entries = Object.entries(Object.getOwnPropertyDescriptors(target)).map(([name, descriptor]) => {
     if (descriptor.get === undefined || !getters.has(descriptor.get)) return [name, descriptor]

@@ -26,7 +26,7 @@ import type { Plan } from './plan'
 import { fieldsWith, keysOf } from './plan'
 import { versionsOf } from './versions'
 
-/** What a node is made with besides the plan and the change filter. */
+/** The settings that stores must have in common to share a node machine. */
 type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
   Topology & {
     readonly isVolatile: boolean
@@ -36,7 +36,7 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
     readonly onDemand: string | undefined
   }
 
-/** Nodes differ in their names and change filters alone: what they are made of is there once for each plan. */
+/** Nodes of one plan differ only in their names and change filters, so they share their parts. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
 
 /** The change filter of the node whose step is running. */
@@ -57,7 +57,7 @@ export function nodeMaker(
   changeFilter: ChangeFilter | undefined,
 ): NodeMaker {
   const { sync, limits, connections } = options
-  // The rest is for what stands around the data.
+  // Leaves a sixteenth for the envelope of a message.
   const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
   const how: NodeLimits = {
     isVolatile,
@@ -76,7 +76,7 @@ export function nodeMaker(
     : known.make
 }
 
-/** Returns what the options say about the role of a store. */
+/** Derives the role of a store from its options. */
 export function topologyOf({ peers = [], authorize, canApply, engine, actions }: StoreOptions): Topology {
   return {
     decides: Boolean(authorize || canApply || actions) || peers.some(({ role }) => role === 'server'),

@@ -1,6 +1,4 @@
-/**
- * Checks a schema and makes its plan, once for all equal schemas.
- */
+/** Validates a schema and computes its plan: the fields by guarantee, with their types and positions. */
 
 import { explained, invariant, named, show } from '../core/base/error'
 import { runtimes } from '../guarantees/runtimes'
@@ -14,14 +12,14 @@ import { openStruct } from '../types/struct'
 import { showUncalled } from './options'
 import type { Field, LocalField, Plan } from './plan'
 
-/** The verbs of a store, and the name that would make a promise of it. */
+/** The store's own properties, and `then`, which would make it look like a promise. */
 const taken = [
   ...['value', 'subscribe', 'transaction', 'update', 'receipt', 'status', 'subscribeStatus', 'synced', 'members'],
   ...['export', 'import', 'offer', 'backup', 'close', 'then'],
 ]
 
 /**
- * Takes a schema apart. Equal schemas have one plan, so that a server with a store for each document has it once.
+ * Returns the plan of a schema. Equal schemas share one, which saves memory on a server with a store per document.
  *
  * @throws InvariantError `argument` when it is no schema, `schema` when a migration is impossible.
  */
@@ -50,9 +48,7 @@ export function planOf(schema: Schema): Plan {
   return plan
 }
 
-/**
- * The latest plans by the type of their first field, for as long as that lives. Empty schemas are under the map itself.
- */
+/** Recent plans, weakly keyed by the type of their first field. Empty schemas use the map itself as their key. */
 const plans = /* @__PURE__ */ new WeakMap<object, readonly { readonly content: unknown[]; readonly plan: Plan }[]>()
 const plansMax = 8
 
@@ -72,7 +68,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
     const types = entries.flatMap(([name, datum]) => (classOf(datum) === of ? [[name, datum.type] as const] : []))
     const struct = openStruct(Object.fromEntries(types))
     shown[of] = migration?.show(of, struct) ?? struct
-    // Only the application's recipes use the mutators of a class.
+    // Only the application's recipes call `edit`, so it uses the migrated names and types.
     stored[of] = migration === undefined ? struct : { ...struct, edit: shown[of].edit }
     local.push(...struct.children.map(([name, type], at) => ({ ...fieldOf(name, at, type), of })))
     // Throws for invalid initial content, before the storage is opened.
@@ -110,7 +106,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
   }
 }
 
-/** The compiler reports the same mistakes: `checked-schema.ts`. */
+/** `CheckedSchema` reports the same mistakes at compile time. */
 function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(!taken.includes(name), 'argument', () => {
     return `Schema: ${show(name)} is reserved by the store. Rename the field.`
@@ -130,7 +126,7 @@ function checkField(name: string, field: Guaranteed | undefined): void {
   })
 }
 
-/** Says how to turn what is given for a field into a guarantee and a data type. */
+/** Returns advice on how to turn an invalid field into a guarantee with a data type. */
 function adviceFor(name: string, given: unknown): string {
   if (isType(given))
     return `Schema: ${show(name)} has no guarantee. Wrap it: eventual(${given.tag}(${given.children.length > 0 || withArguments.includes(given.tag) ? '…' : ''})).`

@@ -1,7 +1,6 @@
 /**
- * Assembles one instance of a store's node: under one name, with one storage, until it ends or another takes its place.
- *
- * `supervisor.ts` decides when that happens.
+ * Assembles one instance of a store's node, with a fixed name and storage session. `supervisor.ts` starts and replaces
+ * it.
  */
 
 import { invariant } from '../core/base/error'
@@ -57,7 +56,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
   const { options, clock, random } = host
   const { store = 'meldkit', credentials = '', connections } = options
   return {
-    // Two stores that by mistake have one name must not have one life, too, when they start in the same millisecond.
+    // The random part distinguishes two stores that share a name by mistake and start in the same millisecond.
     self: { protocol, store, name, life: clock.wallMs() * 1024 + (random() % 1024) },
     own,
     events: peers,
@@ -77,7 +76,8 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
 }
 
 /**
- * Asks the application. If that fails, a server is not greeted: it might admit a guest, and reject all pending changes.
+ * Calls the `credentials` option. If it fails, no hello is sent to a server, which might admit the client as a guest
+ * and reject all its pending changes.
  */
 async function credentialsFor(
   { label, isIncoming }: Connection,
@@ -101,8 +101,8 @@ async function credentialsFor(
   }
 }
 
-/** Writes what has gathered, until nothing is left or the disk does not take it. */
+/** Writes pending data until none is left or the disk fails. */
 export async function saved({ shell, disk }: NodeInstance): Promise<void> {
-  // The node is asked again after each write, since queued messages may have reached it meanwhile.
+  // Queued messages may reach the node during a write, so it is flushed after each one.
   for (shell.write(); !disk.isIdle(); shell.write()) await disk.writing
 }

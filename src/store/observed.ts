@@ -20,7 +20,7 @@ import type { StoreVerbs } from './store'
 
 type Call = (...args: readonly unknown[]) => unknown
 
-/** The same object with some properties replaced; getters stay getters. */
+/** Copies an object with some properties replaced. Getters stay getters. */
 function replaced<T extends object>(
   target: T,
   make: (name: string, before: PropertyDescriptor) => PropertyDescriptor,
@@ -29,12 +29,12 @@ function replaced<T extends object>(
   return Object.create(Object.prototype, Object.fromEntries(after))
 }
 
-/** What is answered later on a handle or a receipt. */
+/** The asynchronous methods of handles and receipts. */
 const answeredLater = new Set(['read', 'readCopy', 'fresh', 'write', 'update', 'reached'])
-/** Whose changes are answered later, too. */
+/** The guarantees whose `change` is asynchronous too. */
 const agreed: ReadonlySet<Guarantee> = new Set<Guarantee>(['strong', 'quorum'])
 
-/** A handle, or a receipt of one. */
+/** Wraps a handle or a receipt. */
 export function observedHandle<T extends object>(handle: T, on: ObservedData, observer: StoreObserver): T {
   const { read, changed, operation } = observer
   const around = (name: string, run: Call): Call =>
@@ -63,7 +63,7 @@ export function observedHandle<T extends object>(handle: T, on: ObservedData, ob
   })
 }
 
-/** The options of a store whose engines tell its observer of their calls; without one, as they were given. */
+/** Returns options whose engines report their calls to the observer. */
 export function observedOptions(options: StoreOptions, onError: (error: unknown) => void): StoreOptions {
   const { observer: given, engine } = options
   if (given === undefined) return options
@@ -72,7 +72,7 @@ export function observedOptions(options: StoreOptions, onError: (error: unknown)
   return { ...options, observer, ...(engine && { engine: observedEngines(engine, observer) }) }
 }
 
-/** A store that tells its observer what is done with it, until it is closed; without one, the same. */
+/** Returns a store that reports its reads, changes and operations to the observer. */
 export function observedStore<S extends StoreVerbs<Schema>>(store: S, schema: Schema, { observer }: StoreOptions): S {
   if (observer === undefined) return store
   const closed = observer.opened?.(store.status)
@@ -123,10 +123,9 @@ function observedVerbs(verbs: StoreVerbs<Schema>, observer: StoreObserver): Part
   }
 }
 
-/** What is called of each engine. A watch and a listener go on for as long as the store is open, so they are none. */
+/** The engine methods to report. Subscriptions are excluded, because they last as long as the store. */
 const calls = new Set(['read', 'compareAndSet', 'publish', 'saveSnapshot', 'loadSnapshot', 'get', 'update'])
 
-/** Engines whose calls are told. */
 function observedEngines(engines: Engines, { call }: StoreObserver): Engines {
   if (call === undefined) return engines
   const wrapped = <E extends { readonly capability: ObservedCall['capability']; readonly label: string }>(
@@ -147,10 +146,10 @@ function observedEngines(engines: Engines, { call }: StoreObserver): Engines {
   }
 }
 
-/** How many operations are remembered whose rounds are counted. */
+/** The number of operations whose latest round is remembered. */
 const operationsMax = 1000
 
-/** Hears what goes to members, and tells of each round once, to however many it goes. */
+/** Returns a listener for outgoing messages that reports each round once, however many members it goes to. */
 function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => void) | undefined {
   if (round === undefined) return undefined
   const last = new Map<string, string>()
@@ -159,7 +158,7 @@ function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => voi
     if (message.to !== 'strong' && message.to !== 'quorum') return
     if (message.kind !== 'ask' && message.kind !== 'read' && message.kind !== 'write') return
     const { operation, attempt, call } = message.name
-    // Quorum data count calls by member, and rounds by attempt.
+    // In quorum messages, `call` numbers the members, so only `attempt` identifies the round.
     const name = message.to === 'strong' ? `${attempt}/${call}` : `${attempt}`
     if (last.get(operation) === name) return
     last.delete(operation)
@@ -169,7 +168,9 @@ function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => voi
   }
 }
 
-/** The same observer, whose mistakes are reported and disturb nothing; what an operation throws is still thrown. */
+/**
+ * Wraps an observer so that errors of its hooks go to `onError`. Errors of the observed operations are still thrown.
+ */
 function harmless(observer: StoreObserver, onError: (error: unknown) => void): StoreObserver {
   const { read, changed, round, transferred, opened } = observer
   const quiet =

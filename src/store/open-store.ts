@@ -56,9 +56,9 @@ export class OpenStore implements StoreContext, ReportSource {
   undoRecords: StoreContext['undoRecords']
   questions: StoreContext['questions']
   isClosed = false
-  /** Reads the value of the store, once somebody has asked for it. */
+  /** Reads `store.value`. Created on first use. */
   read: (() => { readonly [name: string]: never }) | undefined
-  /** The imports that wait for code, once there was one. */
+  /** The imports that wait for lazy code. Created on first use. */
   imports: Suspended | undefined
   readonly #caughtUp: FirstSyncWatch
   /** Most stores are never asked for their status. */

@@ -54,7 +54,7 @@ export async function open<const S>(
   return (await openWithParts(schema as Schema, options as StoreOptions)).store as Store<S>
 }
 
-/** An open store, and what the server of a room needs of its inside. */
+/** An open store with its internals, for a room server. */
 export interface Opened {
   readonly store: StoreVerbs<Schema>
   readonly context: OpenStore
@@ -100,7 +100,7 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
   const { engine, observer, authorize, canApply, actions, onDemand } = options
   return [
     ...guarantees.map(name => runtimes[name].code),
-    // Where code costs no download, so that neither `import` nor a peer waits for it, even under fake timers.
+    // Outside browsers, loading is cheap. Loading early keeps `import` and peers from waiting, even under fake timers.
     ...(isDownloaded() ? [] : [everyType, features.offer, ...(options.peers?.length ? codeForPeers : [])]),
     ...(engine?.relay ? codeForPeers : []),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.

@@ -1,6 +1,4 @@
-/**
- * What a store is opened with besides its schema.
- */
+/** The options of `open`, and their validation. */
 
 import { isReplicaId } from '../clocks/replica-id'
 import { explained, invariant, show } from '../core/base/error'
@@ -177,17 +175,17 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   page: true,
 }
 
-/** Leaves room for what a life adds to it. */
+/** Leaves room for the instance suffix in a replica id. */
 const nameLengthMax = 100
 
-/** What keeps what: which engines can, for the message of who has taken another. */
+/** The engines with each capability, for error messages. */
 const engineNames = {
   strong: 'etcd, postgres, nats or redis',
   relay: 'postgres, nats or redis',
   cache: 'redis or memcached',
 }
 
-/** Refuses names that a node cannot have, and what is no adapter. */
+/** Throws for invalid names, callbacks and adapters. */
 export function checkOptions(options: StoreOptions): void {
   invariant(typeof options === 'object' && options !== null, 'argument', () => {
     return `Store: expected options such as { replica: "till-1" }, got ${show(options)}.`
@@ -238,7 +236,7 @@ export function checkEngines({ engine = {} }: StoreOptions): void {
   }
 }
 
-/** Refuses what no store can be called, and names that stand twice: as a member it would be waited for in vain. */
+/** Throws for invalid and duplicate names. Quorums would wait forever for such a member. */
 export function checkNames(names: readonly string[]): void {
   invariant(Array.isArray(names), 'argument', () => `Store: members must be an array of names, got ${show(names)}.`)
   names.forEach((name, at) => {
@@ -253,11 +251,11 @@ export function checkNames(names: readonly string[]): void {
   })
 }
 
-/** Whether a life can be added to it. */
+/** A name must form a valid replica id together with an instance suffix. */
 const isName = (name: unknown): boolean =>
   typeof name === 'string' && name.length <= nameLengthMax && isReplicaId(`${name}#1`)
 
-/** The text of a value for a message, which ends with it; of a function its name, not its code. */
+/** Formats a value for the end of an error message. For a function, it suggests calling it. */
 export function showUncalled(value: unknown): string {
   return typeof value === 'function' ? `the function ${value.name}. Call it: ${value.name}(…)` : show(value)
 }

@@ -1,4 +1,7 @@
-/** A schema as the store uses it: one type for each class of replicated data, and the position of each field. */
+/**
+ * A schema as the store uses it. All eventual fields sync as one struct, and all causal fields as another. These are
+ * the two classes of replicated data.
+ */
 
 import type { DataClass } from '../node/node-message'
 import type { Guarantee, Guaranteed } from '../schema/catalog'

@@ -1,8 +1,4 @@
-/**
- * The clock, the random numbers and the event loop that the shell runs on: those of Node and browsers, or a test's own.
- *
- * Left out: networks and disks, which are adapters (`adapter.ts`).
- */
+/** The clock, random numbers, event loop and page events of Node and browsers. Tests can pass their own. */
 import { once } from '../core/base/memo'
 
 /** A wall clock, a monotonic clock and timers. */
@@ -23,7 +19,7 @@ export interface Clock {
   readonly afterTurn?: (run: () => void) => void
 }
 
-/** What only some machines have. Read at each use, so that what replaces it is found, too. */
+/** Globals that only some platforms have. They are read on each use, so that fakes and polyfills take effect. */
 interface Globals {
   /** The fake timers of Vitest, Jest and Sinon add `clock`. */
   readonly setImmediate?: { (run: () => void): void; readonly clock?: unknown }
@@ -36,7 +32,7 @@ interface Globals {
 }
 const here = globalThis as unknown as Globals
 
-/** The longest time that a timer takes; longer ones run early. */
+/** The maximum delay of `setTimeout`. Longer timers fire early, after this time. */
 const timerMsMax = 0x7fffffff
 
 /** The clocks and timers of this machine. */
@@ -50,7 +46,7 @@ export const systemClock: Clock = {
   },
 }
 
-/** Random whole numbers from 0 to 2^32 - 1 that nobody can foretell, fetched many at a time for all stores. */
+/** Cryptographically random integers from 0 to 2^32 - 1, from a buffer that all stores share. */
 export const systemRandom: () => () => number = /* @__PURE__ */ once(() => {
   const numbers = new Uint32Array(1024)
   let used = numbers.length
@@ -61,13 +57,13 @@ export const systemRandom: () => () => number = /* @__PURE__ */ once(() => {
     }
     const at = used++
     const number = numbers[at] as number
-    // What was given out is not kept.
+    // Numbers may become secrets, so the buffer does not keep them.
     numbers[at] = 0
     return number
   }
 })
 
-/** Calls `run` after what is under way, before the event loop goes on. */
+/** Calls `run` in a microtask. */
 export function soon(run: () => void): void {
   // In Node, `queueMicrotask` takes several times as long.
   void resolved.then(run)
@@ -91,18 +87,17 @@ export function afterTurn(run: () => void): void {
   } else setTimeout(run, 0)
 }
 
-/** Tells people of an error that no caller can get, as the platform does it. */
+/** Reports an error that has no caller to catch it. */
 export function reportError(error: unknown): void {
   if (here.reportError) here.reportError(error)
   else here.console?.error(error)
 }
 
-/** Logs something that is no error of the program, but that people should know. */
 export function logWarning(text: unknown): void {
   here.console?.warn(text)
 }
 
-/** Tells of errors by `onError`, and never throws: whoever tells of one has other things to go on with. */
+/** Wraps `onError` so that it never throws, because its callers must finish their work. */
 export function quietly(onError: (error: unknown) => void): (error: unknown) => void {
   return error => {
     try {

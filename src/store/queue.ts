@@ -1,4 +1,4 @@
-/** A queue whose operations all take O(1), however long it is. An empty one holds no array. */
+/** A linked list, so all operations are O(1) and an empty queue holds no array. */
 
 interface Cell<Item> {
   readonly item: Item

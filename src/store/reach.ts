@@ -1,7 +1,6 @@
 /**
- * Tells whether a store reaches enough members for an operation, and how long one without a deadline waits for that.
- *
- * Left out: members that are connected but silent (`guarantees/membership/round-trips.ts`).
+ * Checks whether a store reaches enough members, and how long an operation without a deadline waits for that. For
+ * members that are connected but silent, see `guarantees/membership/round-trips.ts`.
  */
 
 import { votersOf } from '../node/members'
@@ -10,7 +9,7 @@ import type { StoreContext } from './context'
 /** How many members an operation needs. Undefined if it needs a majority, which any member can ask for a client. */
 export type Needed = ((members: readonly string[]) => number) | undefined
 
-/** How long an operation without a deadline waits for a connection of which its transports report nothing. */
+/** How long an operation without a deadline waits for a connection, if its transports report no progress. */
 const absentMs = 2400
 /** The same for the list of members, and for a new member. */
 export const membersMs = 5000

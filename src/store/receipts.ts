@@ -1,6 +1,4 @@
-/**
- * Receipts of changes: found by their operation, in this life of a store or a later one.
- */
+/** Implements receipts. A receipt needs only the id of its change, so it also works after a restart. */
 
 import { type CausalContext, hasSeen, rangeContext } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
@@ -18,7 +16,7 @@ import { soon } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'
 import { checkDeadline } from './waiters'
 
-/** The receipt of a change; of none, it says that it is done. */
+/** Without an operation nothing has changed, and the receipt has reached every level. */
 export function receiptFor(context: StoreContext, operation: OperationId | undefined): Receipt {
   return {
     operation,
@@ -27,7 +25,7 @@ export function receiptFor(context: StoreContext, operation: OperationId | undef
   }
 }
 
-/** The receipt of a change by the text of its operation. */
+/** Validates an operation id from the application, and returns its receipt. */
 export function receiptOfOperation(context: StoreContext, text: OperationId): Receipt {
   const operation = parseOperationId(text)
   const { id } = dotOf(operation)
@@ -38,7 +36,10 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
   return receiptFor(context, operation)
 }
 
-/** The only server reports its disk on each connection. Members and the server behind an edge must be asked. */
+/**
+ * A sole server reports its saved changes on each connection. Other members, and a server behind an edge server, must
+ * be asked.
+ */
 function askWhoSaved(context: StoreContext, operation: OperationId): void {
   const { id, counter } = dotOf(operation)
   const dots = rangeContext(id, 1, counter)
@@ -60,7 +61,7 @@ async function reached(
   invariant(level !== 'engine' || context.relay !== undefined, 'argument', () => {
     return 'Receipt: this store has no relay engine. Open it with engine: { relay: … }.'
   })
-  // Bad input is refused now, not after the first answer.
+  // Throws for an invalid level before waiting.
   if (level !== 'accepted') isReached(receiptState(context, operation), level)
   if (operation === undefined) return ok(receiptState(context, operation))
   if (level !== 'accepted' && level !== 'saved') askWhoSaved(context, operation)
@@ -85,7 +86,7 @@ async function reached(
   return context.waiters.wait({ check, over, deadline, signal })
 }
 
-/** An operation id is the last dot of its change. */
+/** An operation id is the writer and the last counter (the dot) of its change. */
 function dotOf(operation: OperationId): Dot {
   const { replica, number } = operationIdParts(operation)
   return { id: replica as ReplicaId, counter: number }
@@ -94,7 +95,7 @@ function dotOf(operation: OperationId): Dot {
 const fateOf = (context: StoreContext, operation: OperationId): Fate | undefined =>
   fateIn(context.state(), context.plan, classOfOperation(operation), dotOf(operation))
 
-/** A server has the last word itself, and so does a store without peers, unless its storage has met a server. */
+/** A server accepts its own changes. So does a store without peers, unless its storage has synced with a server. */
 function hasVerdict(context: StoreContext, fate: Fate | undefined): boolean {
   const state = context.state()
   if (awaitsServer(state)) return fate?.kind === 'accepted' || fate?.kind === 'provisional'
@@ -103,7 +104,7 @@ function hasVerdict(context: StoreContext, fate: Fate | undefined): boolean {
   return !context.isWaitedFor || isServer || state.outbox.role === 'authority'
 }
 
-/** Who has the change on disk. What was not changed everybody has. */
+/** Returns the members that have saved a change. An empty change counts as saved by all. */
 export function receiptState(context: StoreContext, operation: OperationId | undefined): ReceiptState {
   const state = context.state()
   const { relay } = context
@@ -116,7 +117,7 @@ export function receiptState(context: StoreContext, operation: OperationId | und
   const of = classOfOperation(operation)
   const { follower } = state.outbox[of]
   const fate = fateOf(context, operation)?.kind
-  // A server also saves the dots of a rejected change, and dots whose content it lacks.
+  // A server also saves the ids of rejected and dropped changes, which must not count as saved.
   if (fate === 'rejected' || fate === 'dropped') return { ...receipt, isSaved: false, by: [] }
   if (follower !== undefined) {
     const has = (dots: CausalContext): boolean => hasSeen(dots, id, counter)

@@ -1,5 +1,6 @@
 /**
- * The code that a store loads after a rejection: it settles the outbox, and describes the change for `onRejected`.
+ * The code that a store loads after a rejection. It rebases the pending changes, and describes the rejected one for
+ * `onRejected`.
  */
 
 import { once } from '../core/base/memo'
@@ -40,7 +41,5 @@ function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Cha
 
 export const rejected = { settling, withChange } as const
 
-/**
- * An authority settles too. Its code is loaded from here, so that it shares this module's code instead of copying it.
- */
+/** A server that rejects changes needs this module too. Loading its code from here lets the bundler share one copy. */
 export const loadDeciding = (): Promise<typeof import('../node/outbox/deciding')> => import('../node/outbox/deciding')

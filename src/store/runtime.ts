@@ -9,13 +9,13 @@ import type { Guaranteed } from '../schema/catalog'
 import type { StoreContext } from './context'
 import type { Field, Plan } from './plan'
 
-/** What a store loads for the fields of one guarantee. */
+/** The code that a store loads for the fields of one guarantee. */
 export interface Runtime<Declaration = Guaranteed> {
   /** Throws `InvariantError` for fields that cannot keep the guarantee. `members` are those that `open` was given. */
   check?(fields: readonly Field<Declaration>[], plan: Plan, members: readonly string[]): void
-  /** Makes its part of the node. `fields` is empty if only peers have such fields. `name` tells several parts apart. */
+  /** Creates its node part. `fields` is empty if only peers have such fields. `name` selects one of several parts. */
   part?(fields: readonly Field<Declaration>[], options: NodeOptions, name?: string): Part
-  /** Makes the part that tells subscribers of changes, if the members keep its data. */
+  /** Creates the part that notifies subscribers, for data that the members store. */
   livePart?(keys: readonly string[], groups: Groups): Part
   /** Makes the handle of a field. */
   handle(context: StoreContext, field: Field<Declaration>): object

@@ -1,9 +1,9 @@
 /**
- * Runs a node: gives it events with the time and a random number, and carries out what it asks for, in order.
+ * Runs a node, which is a pure state machine: feeds it events with the time and a random number, and runs its effects
+ * in order.
  *
- * A step never begins inside another. What a local change causes outside is done after the change, in a microtask,
- * together with that of other changes; what came from outside is taken in one event at a time (`inbound-queue.ts`).
- * Left out: what handles and receipts make of it, and connections, which are given.
+ * Steps never nest. The effects of local changes run together in a microtask. Events from connections are queued, and
+ * processed one at a time.
  */
 
 import { InvariantError } from '../core/base/error'
@@ -33,7 +33,6 @@ export interface ShellPeers {
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
 }
 
-/** What the node is started with. */
 export interface ShellStart {
   readonly members: readonly string[]
   readonly epoch: number
@@ -43,7 +42,7 @@ export interface ShellStart {
   readonly previous?: NodeState | undefined
 }
 
-/** What comes from the connections. */
+/** An event from the connections. */
 export type OutsideEvent =
   | { readonly kind: 'message'; readonly from: string; readonly message: NodeMessage }
   | PeerEvent
@@ -51,21 +50,21 @@ export type OutsideEvent =
 /** An event, or a function that decodes it when its turn has come. */
 type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
 
-/** An event without its moment. */
+/** An event without its time and random number. */
 type Happening = NodeEvent extends infer Event
   ? Event extends NodeEvent
     ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
     : never
   : never
 
-/** The name of requests that are answered at once: nobody else hears of it. */
+/** The placeholder id of synchronous requests. It is never sent to peers. */
 const atOnce = /* @__PURE__ */ operationId('local', 1)
 
 /** A running node. Nothing happens before `start`. */
 export class Shell {
   state!: NodeState
   readonly inbound: InboundQueue<Inbound>
-  /** The steps that wait for code, once there was one. */
+  /** The steps that wait for lazy code. Created on first use. */
   suspended: Suspended | undefined
   #node!: NodeMachine
   #peers!: ShellPeers
@@ -114,12 +113,12 @@ export class Shell {
     this.#happen({ kind: 'request', operation, request, isRetry })
   }
 
-  /** Lets the node write what it has gathered, because it ends. */
+  /** Makes the node write its pending data before it stops. */
   write(): void {
     this.#command('save', 'leave')
   }
 
-  /** Lets the node send what it has gathered, and tell its peers that it leaves. */
+  /** Makes the node send its pending messages, and announce that it is leaving. */
   quit(): void {
     this.#command('flush', 'quit')
   }
@@ -144,7 +143,7 @@ export class Shell {
     this.#waiting = []
   }
 
-  /** Happenings are made for one call each, so they become the event. */
+  /** Completes the event in place, which is safe because each caller creates its own object. */
   #stepNow(happening: Happening): void {
     const { clock, random } = this.host
     const event = happening as Mutable<NodeEvent>
@@ -154,7 +153,7 @@ export class Shell {
     this.#step(event)
   }
 
-  /** One step. What it asks for is done later, in the order of the steps. */
+  /** Runs one step, and queues its effects. */
   #step(event: NodeEvent): readonly NodeEffect[] {
     if (this.#isStepping)
       throw new InvariantError(
@@ -178,7 +177,7 @@ export class Shell {
     this.#drain()
   }
 
-  /** A happening that lacks code is repeated later; others go on. */
+  /** An event that needs lazy code is replayed once that has loaded. Other events do not wait for it. */
   #happen(happening: Happening): void {
     if (this.#isStopped) return
     try {
@@ -226,7 +225,7 @@ export class Shell {
   }
 
   #drain(): void {
-    // What is done may cause more: a disk in memory answers at once.
+    // An effect may cause further steps, and so further effects.
     while (this.#waiting.length > 0) {
       const now = this.#waiting
       this.#waiting = []

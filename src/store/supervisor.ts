@@ -1,9 +1,9 @@
 /**
- * The instances of a store's node: the first when it is opened, others when a storage becomes free that somebody else
- * held, or works again after it failed.
+ * Starts a store's node, and replaces it with a new instance when a locked storage becomes free or a failed one
+ * recovers.
  *
- * While another holds the storage, the store works in memory under a name of its own, since two nodes of one name would
- * be one too many. What an instance has is joined into the next, beside what the storage holds.
+ * While another store holds the storage, this one works in memory under a temporary name, because two nodes must never
+ * share one. Each new instance merges the previous instance's state with the stored data.
  */
 
 import { invariant } from '../core/base/error'
@@ -25,7 +25,7 @@ import type { StorageStatus } from './status/status'
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000
-/** How long after a failure a storage is tried again, at first and at most. */
+/** The initial and the maximum backoff for reopening a storage or restarting transports. */
 const retryMsMin = 100
 const retryMsMax = 30_000
 
@@ -37,7 +37,7 @@ export class Supervisor implements OwnRoom, PageHost {
   /** The name of this store once it is known: without `replica` the storage may have one. */
   #own: string | undefined
   #waiting: WaitingForLock | undefined
-  /** A change of instances that is under way. */
+  /** Serializes the starts and replacements of instances. */
   #changing = Promise.resolve()
   #retryMs = retryMsMin
   #cancelRetry = nothing
@@ -46,7 +46,7 @@ export class Supervisor implements OwnRoom, PageHost {
   #isOver = false
   /** True if the storage has data of release 0.1. That belongs to a room without a generation. */
   #isEarly = false
-  /** Why the storage cannot be used: it was given back when it became free, or it did not reopen. */
+  /** The reason why the storage could not be used after it became free, or could not be reopened. */
   #refused: string | undefined
   readonly #unsubscribe: () => void
 
@@ -56,9 +56,9 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   /**
-   * Takes the storage, or a place in the queue for it, and connects. A room's own store passes its `room`.
+   * Opens the storage or queues for its lock, and connects. A room's own store passes its `room`.
    *
-   * This is the first change of instances: a storage that becomes free or fails meanwhile is handled after it.
+   * If the storage becomes free or fails meanwhile, that is handled afterwards.
    */
   async begin(room?: string): Promise<void> {
     this.room = room
@@ -75,7 +75,7 @@ export class Supervisor implements OwnRoom, PageHost {
     }
   }
 
-  /** Saves what can be saved, and ends everything. */
+  /** Saves as much as possible, and closes the connections and the storage. */
   async end(): Promise<void> {
     const { plan, onError } = this.host
     this.#isEnding = true
@@ -152,7 +152,7 @@ export class Supervisor implements OwnRoom, PageHost {
     return this.#isEnding || this.isAway
   }
 
-  /** A disk that does not answer at all is given up. */
+  /** Limits the wait for a disk that does not respond. */
   #atMost(work: Promise<void> | undefined): Promise<void> {
     let cancel = nothing
     const late = new Promise<void>(resolve => {
@@ -166,7 +166,7 @@ export class Supervisor implements OwnRoom, PageHost {
     this.#waiting = undefined
   }
 
-  /** The name of the next instance: another one while somebody else holds the storage. */
+  /** Returns the name of the next instance, which is temporary while another store holds the storage. */
   #nameOf(session: StorageSession | undefined): string {
     const { plan, options, random } = this.host
     const { replica, members = [] } = options
@@ -177,13 +177,13 @@ export class Supervisor implements OwnRoom, PageHost {
     return this.#own
   }
 
-  /** An instance with a storage, or without one, in place of the instance before. */
+  /** Starts an instance, which replaces the current one. */
   #start(session: StorageSession | undefined): void {
     const { host, instance } = this
     const stored = session && storedRoom(session, this.room, host.options)
     const name = this.#nameOf(session)
     const next = startInstance(host, name, session, this, instance?.shell.state)
-    // Not before: of a storage that this schema does not fit nothing is changed.
+    // This comes after the start, so that a storage with an incompatible schema stays untouched.
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined
     this.room ??= stored
@@ -201,7 +201,8 @@ export class Supervisor implements OwnRoom, PageHost {
   /** Ends an instance, and passes on what only it knows. */
   #handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
     const withdrawn = shell.resumeRequests()
-    // Under another name it would seem to be there twice. The next instance tells its peers of both in one message.
+    // Removes the old name's presence, or the user would appear twice. The next instance sends both updates in one
+    // message.
     if (name !== next.name) {
       peers.mute()
       shell.quit()
@@ -214,7 +215,7 @@ export class Supervisor implements OwnRoom, PageHost {
     this.host.questions?.ended('The store restarted. Retry with the same operation id.')
   }
 
-  /** What does not start gives the storage back. */
+  /** Releases the storage if the instance cannot start. */
   async #startOrClose(session: StorageSession | undefined): Promise<void> {
     try {
       await withCode(() => {
@@ -228,7 +229,7 @@ export class Supervisor implements OwnRoom, PageHost {
     }
     const { shell, disk } = this.instance
     if (shell.state.handover?.found === undefined) return
-    // Else what is changed first would need a new writer.
+    // The node can continue as its previous writer only once this write is saved.
     await new Promise<void>(soon)
     await this.#atMost(disk.writing)
   }
@@ -240,22 +241,20 @@ export class Supervisor implements OwnRoom, PageHost {
     await this.#connect(this.instance, retryMsMin)
   }
 
-  /**
-   * Begins the transports of a later instance. What cannot begin now is tried again: meanwhile the store works alone.
-   */
+  /** Starts the transports of a later instance, and retries with backoff. The store works offline meanwhile. */
   async #connect(next: NodeInstance, againMs: number): Promise<void> {
     if (this.#isResting() || next !== this.instance) return
     try {
       await next.peers.start()
     } catch (error) {
-      // Once is enough.
+      // Reports only the first failure.
       if (againMs === retryMsMin) this.host.onError(error)
       const again = () => this.enqueue(() => this.#connect(next, Math.min(againMs * 2, retryMsMax)))
       this.#cancelConnect = this.host.clock.after(againMs, again, false)
     }
   }
 
-  /** Takes the storage, or a place in the queue for it. */
+  /** Opens the storage, or queues for its lock and returns undefined. */
   async #take(): Promise<StorageSession | undefined> {
     const opened = await this.host.options.storage?.open(session => this.enqueue(() => this.#freed(session)))
     if (opened === undefined || 'records' in opened) return opened
@@ -299,7 +298,7 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   /**
-   * What could not be saved may be by now. Nobody waits any more for a storage that another holds, or that answers too
+   * Tries the storage once more while closing. It does not wait for the lock, and releases a session that opens too
    * late.
    */
   async #lastTry(): Promise<void> {
@@ -324,7 +323,7 @@ const nothing = (): void => {}
 const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
   [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
 
-/** Whether a storage takes writes: else it is given back, and this throws. */
+/** Makes a trial write. If it fails, this closes the session and throws. */
 async function tryOut(session: StorageSession): Promise<void> {
   try {
     await session.write([{ key: trialKey, value: new Uint8Array(1) }])

@@ -11,7 +11,7 @@ import type { Clock } from './platform'
 interface Running {
   /** When it is to fire, by the monotonic clock. */
   dueMs: number
-  /** When the platform's timer fires: not later. */
+  /** The time at which the platform's timer fires. Never after `dueMs`. */
   readonly wakeMs: number
   readonly detail: unknown
   readonly stop: () => void
@@ -20,8 +20,8 @@ interface Running {
 /**
  * Named timers over a clock.
  *
- * A timer that is only put off keeps the platform's timer, which asks again when it fires: a timer that every change
- * puts off costs a comparison.
+ * Postponing a timer keeps the platform's timer, which is set again when it fires. So a timer that every change
+ * postpones costs only a comparison.
  */
 export class Timers {
   readonly #running = new FewMap<string, Running>()
@@ -63,7 +63,7 @@ export class Timers {
     if (at === undefined) return
     this.#running.delete(timer)
     const leftMs = at.dueMs - at.wakeMs
-    // Time left is measured from the moment for which the platform was asked.
+    // The remaining time counts from the scheduled wake time, not from the actual one.
     if (leftMs > 0) this.#start(timer, at.dueMs, leftMs, at.detail)
     else this.fire(timer, at.detail)
   }

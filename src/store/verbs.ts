@@ -1,6 +1,4 @@
-/**
- * The store that an application holds: handles by name, and the verbs that concern all data.
- */
+/** Creates the store object that an application holds: one handle per field, and the methods that cover all fields. */
 
 import { type CausalContext, contextLeq, contextsDisjoint } from '../clocks/causal-context'
 import { duration } from '../core/base/duration'
@@ -36,10 +34,9 @@ import { checkDeadline } from './waiters'
 /** The context behind each store, by its `status`, which copies and proxies of the store share. */
 export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
 
-/** What makes the stores of a plan. */
+/** Stores with the same plan share a factory, and so their getters. */
 const makers = /* @__PURE__ */ new WeakMap<Plan, (context: OpenStore) => StoreVerbs<Schema>>()
 
-/** The store that an application holds, whose schema is not known here: verbs, and handles by name. */
 export function storeOf(context: OpenStore): StoreVerbs<Schema> {
   const { plan } = context
   const make =
@@ -48,7 +45,6 @@ export function storeOf(context: OpenStore): StoreVerbs<Schema> {
   return make(context)
 }
 
-/** What makes the handles of all data, by name. */
 function handlesOf({ fields }: Plan): { readonly [name: string]: (context: OpenStore) => object } {
   return Object.fromEntries(
     shownFields(fields).map(field => {
@@ -68,7 +64,7 @@ function shownBy(context: OpenStore): StoreVerbs<Schema>['value'] {
   return weakerReads.read === undefined ? value : reportedValue(context.plan, value)
 }
 
-/** What makes the verbs of a store. */
+/** Each method is created on first access. */
 const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   subscribe: context => context.watchers.watch(readerOf(context)).subscribe,
   transaction: context => (of, recipe) => {
@@ -131,7 +127,7 @@ function importWithCode(context: OpenStore, bytes: Uint8Array, how: 'join' | 'of
   }
 }
 
-/** Changes fields of a class. Of a refused value the error names the fields that had been used until then. */
+/** Runs a transaction. The error for an invalid value names the fields that the recipe had used until then. */
 function changeAll(context: StoreContext, of: DataClass, recipe: (edit: object) => unknown): OperationId | undefined {
   const used = new Set<string | symbol>()
   const get = (edit: object, name: string | symbol): unknown => {
@@ -144,7 +140,7 @@ function changeAll(context: StoreContext, of: DataClass, recipe: (edit: object) 
   )
 }
 
-/** What all local data show: made again only when one of the two classes has changed. */
+/** Returns the reader of `store.value`, which rebuilds the object only after a field has changed. */
 function storeValue(context: StoreContext): () => { readonly [name: string]: never } {
   let last: readonly unknown[] = []
   let value: { readonly [name: string]: never } = {}
@@ -165,9 +161,7 @@ function storeValue(context: StoreContext): () => { readonly [name: string]: nev
 
 const proxies = /* @__PURE__ */ new WeakMap<object, object>()
 
-/**
- * The value of a store as the function of a strong change gets it: the same, but that reads of its fields are reported.
- */
+/** Wraps `store.value` during a strong update, so that reading a field logs a warning. */
 function reportedValue<V extends object>({ local }: Plan, value: V): V {
   const get = (value: object, name: string | symbol): unknown => {
     const place = local.find(place => place.label === name)
@@ -182,7 +176,7 @@ function reportedValue<V extends object>({ local }: Plan, value: V): V {
 async function synced(context: OpenStore, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
   context.assertOpen()
   checkDeadline(deadline)
-  // It is tried again, so with a deadline it may still be let in.
+  // A refused connection is retried, so it may still be accepted before the deadline.
   const isPatient = deadline !== undefined || signal !== undefined
   let isAnswered: (() => boolean) | undefined
   return context.waiters.wait<StoreStatus>({

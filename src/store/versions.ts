@@ -1,6 +1,4 @@
-/**
- * The schema versions of a store: describes its own, and loads the code that reads the others.
- */
+/** Describes the schema version of a store, and loads the code that reads other versions. */
 
 import { memoByIdentity } from '../core/base/memo'
 import type { DescribedField, Description } from '../node/schema/description'
@@ -10,12 +8,14 @@ import { features } from './features'
 import type { Loadable } from './lazy'
 import type { LocalField, Plan } from './plan'
 
-/** What all stores with one plan share. */
+/** Shared by all stores with the same plan. */
 interface Versions {
   readonly description: Description
   /** @throws NotLoadedError */
   readonly translator: () => Translator
-  /** Returns the translator if it was ever needed. Until then no store with this plan carries anything. */
+  /**
+   * Returns the translator if it was ever needed. Until then, no store with this plan holds fields of other versions.
+   */
   readonly usedTranslator: () => Translator | undefined
 }
 

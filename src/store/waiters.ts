@@ -1,7 +1,6 @@
 /**
- * Promises of a store: of levels that receipts reach, of answers to operations, of a first sync.
- *
- * Each is a question that is asked again after every batch of events. Left out: what the questions are.
+ * The pending promises of a store, such as receipts and operations. Each has a condition, checked after every batch of
+ * events.
  */
 import { type Duration, duration } from '../core/base/duration'
 import type { Outcome } from '../core/base/outcome'
@@ -10,24 +9,22 @@ import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 import { FewMap, FewSet } from './few'
 import type { Clock } from './platform'
 
-/** What is awaited. */
 export interface Wait<T> {
   /** The outcome, once there is one. */
   readonly check: () => Outcome<T> | undefined
-  /** What it is when the wait ends without one, and why: a sentence. */
+  /** Returns the outcome of a wait that was cut short. `reason` is a full sentence. */
   readonly over: (reason: string) => Outcome<T>
   readonly deadline?: Duration | undefined
   readonly signal?: AbortSignalLike | undefined
-  /** Waits that others can cause have a bound of their own. */
+  /** A separate limit, for waits that remote clients can cause. */
   readonly bound?: Bound
 }
 
 /**
- * How much may wait at once. Beyond it the oldest ends, so that neither forgotten callers nor strangers fill the
- * memory.
+ * A limit on concurrent waits. Beyond it the oldest ends, so that neither leaks nor attackers can exhaust the memory.
  */
 export interface Bound {
-  /** Of what, in the plural, for the reason that the oldest gets. */
+  /** A plural noun for the error message. */
   readonly what: string
   readonly most: number
 }
@@ -39,16 +36,16 @@ interface Waiting {
   readonly end: (reason: string) => void
 }
 
-/** All that waits for one signal, in all stores, is one listener there. */
+/** All waits on one signal share a listener, across all stores. */
 const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, tell) => {
   signal.addEventListener('abort', tell)
   return () => signal.removeEventListener('abort', tell)
 })
 
-/** How long the process is held for a wait without a deadline, before it is held again. */
+/** The period of the timer that keeps the process alive. */
 const holdMs = 0x3fffffff
 
-/** Keeps the promises of a store. While one is open, the process is held. */
+/** Keeps the process alive while any promise is pending. */
 export class Waiters {
   readonly #all = new FewSet<Waiting>()
   #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
@@ -106,7 +103,7 @@ export class Waiters {
   }
 }
 
-/** A deadline that makes no sense is refused before anything is asked for. */
+/** Throws for an invalid deadline before the operation starts. */
 export function checkDeadline(deadline: Duration | undefined): void {
   if (deadline !== undefined) duration(deadline)
 }

@@ -1,8 +1,6 @@
 /**
- * Who listens to what, and when they are told: once a batch, after it, and only when what they watch is another value.
- * With `flush: 'sync'` a listener is also called within the first local change of the batch.
- *
- * Left out: what a batch is. Who makes changes calls `tell` after them, and `tellSync` within local ones.
+ * The subscriptions of a store. A listener is called once after each batch of events that changed its value. With
+ * `flush: 'sync'`, it is also called during the first local change of the batch.
  */
 import { FewSet } from './few'
 
@@ -26,7 +24,7 @@ export interface Watched<T> {
 
 interface Listening {
   readonly listener: (value: unknown) => void
-  /** The value of which the listener knows. */
+  /** The value at the listener's last call, or at the time of subscribing. */
   last: unknown
   isOn: boolean
   readonly isSync: boolean
@@ -34,9 +32,11 @@ interface Listening {
 
 interface Group {
   readonly read: () => unknown
-  /** Never changed in place while it is gone through: a listener may end another, or begin one. */
+  /** Copied on write, because a listener may subscribe or unsubscribe during the iteration. */
   listening: readonly Listening[]
-  /** Whether its sync listeners are called in this batch: a value is not made again for each change of a long batch. */
+  /**
+   * True once the sync listeners were called in this batch, so a long batch does not rebuild the value for each change.
+   */
   isToldSync: boolean
 }
 
@@ -80,7 +80,7 @@ export class Watchers {
   }
 
   #call(isSync: boolean): void {
-    // All values are those of one moment: what a listener changes is told after this batch.
+    // All values are read before any listener runs. Changes that a listener makes are reported in the next batch.
     const due: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
     for (const group of this.#groups) {
       if (isSync && group.isToldSync) continue

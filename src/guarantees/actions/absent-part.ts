@@ -16,8 +16,8 @@ export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
       context.hadActions = true
     },
     message(context, from, { ask }) {
-      // With records of actions, the call may have run before. One that can wait is left to a server that has them
-      // again.
+      // If the storage has action records, the call may have run before. A queued call gets no answer, so it waits
+      // until the server has actions again.
       if (ask === undefined || isFollowUp(ask.operation) || (context.hadActions && ask.isQueued)) return
       const answers = [{ operation: ask.operation, ...(context.hadActions ? doubt : failure)(reason) }]
       send<CallsMessage>(context, from, { to: 'calls', answers, dots: undefined, handed: undefined })

@@ -27,9 +27,9 @@ import { publishStaged, writeStaged } from './staging'
 import type { ActionsContext, ActionsSettings, ActionsState, CallerRights, Reply, Staged } from './state'
 import { takeCalls } from './waiting'
 
-/** A batch holds at most so many calls, and as many follow-ups. That bounds how long it blocks the process. */
+/** The maximum number of calls in a batch, and of follow-ups. It bounds how long a batch blocks the process. */
 const batchMax = 500
-/** A message holds at most so many results, so it stays below the limit of a connection. */
+/** The maximum number of results in a message, which keeps it below the size limit of a connection. */
 const answersMax = 32
 
 interface Batch {
@@ -50,7 +50,7 @@ export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' |
     : undefined
 }
 
-/** The caller holds all registers, unless the store is paused. */
+/** All strong registers must be claimed first, unless actions are paused. */
 export function runBatch(context: ActionsContext, settings: ActionsSettings): void {
   const { token } = context
   const state: Mutable<ActionsState> = { ...context.actions }
@@ -101,7 +101,7 @@ function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly Foll
     if (followUp !== undefined) answered.push([followUp, result])
   })
   state.answered = emptyChamp()
-  // Those that this batch schedules wait for the next one, so that no other room hears of them before they are saved.
+  // Follow-ups that this batch schedules wait for the next one, so no other room receives them before they are saved.
   const due: FollowUp[] = []
   while (due.length < batchMax && followUps.scheduled && followUps.scheduled.atMs <= context.moment.wallMs) {
     due.push(followUps.scheduled.item)

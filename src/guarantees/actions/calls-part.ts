@@ -96,7 +96,7 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
 
 function request(context: CallsContext, options: NodeOptions, asked: CallsRequest): void {
   if (asked.kind === 'adopt')
-    // Without the storage, another tab has it now, and so the same calls.
+    // If this node has lost the storage, another tab now holds it, and has loaded the same calls.
     for (const call of asked.calls)
       take(context, options, { ...call, isShared: call.isShared || (options.isVolatile === true && isDurable(call)) })
   else if (asked.kind === 'call') {
@@ -166,7 +166,7 @@ function receive(context: CallsContext, options: NodeOptions, from: string, mess
   }
 }
 
-/** More than a server sends for one window. */
+/** More result messages than a server sends for one window of calls in flight. */
 const earlyMax = 2048
 
 const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
@@ -222,7 +222,7 @@ function sendToServer(context: CallsContext, ask: Ask | undefined): void {
   send<ActionsMessage>(context, calls.server, { to: 'actions', ask, acks })
 }
 
-/** Does all that the state allows now. */
+/** Saves, acknowledges and sends every call that is ready for it. */
 function advance(context: CallsContext, options: NodeOptions): void {
   const { calls } = context
   const { acks, unfinished } = calls

@@ -33,12 +33,15 @@ export interface Entry extends Call {
   readonly weight: number
 }
 
-/** Each position is that of the first entry for which something is still to do. Removed entries leave gaps. */
+/**
+ * The entries, with one cursor per processing stage. A cursor is the position of the first entry that has not passed
+ * its stage. Removed entries leave gaps.
+ */
 export interface Calls {
   readonly entries: Champ<number, Entry>
   readonly positions: Champ<string, number>
   readonly oldest: number
-  /** Those before it have their result, on disk too. */
+  /** Entries before this position have a saved result. */
   readonly unfinished: number
   readonly unstored: number
   readonly unsent: number
@@ -47,9 +50,9 @@ export interface Calls {
   readonly end: number
   /** The server that the entries before `unsent` were sent to. */
   readonly server: string | undefined
-  /** The weight of those without a result. */
+  /** The total weight of the sent calls without a result, for flow control. */
   readonly sentWeight: number
-  /** How often they were sent again since the oldest call got its result. Undefined while that timer is not set. */
+  /** The number of resends since the oldest call got its result. Undefined while the resend timer is not set. */
   readonly resends: number | undefined
   /** The acknowledgements to send, by caller. */
   readonly acks: Champ<string, OperationId>
@@ -57,7 +60,6 @@ export interface Calls {
   readonly early: readonly CallsMessage[]
 }
 
-/** What the part adds to the state of a node. */
 export interface WithCalls {
   calls: Calls
 }
@@ -153,7 +155,7 @@ export function dropOldResults(context: CallsContext): void {
   }
 }
 
-/** Acknowledges the results that no crash of this store can take back. */
+/** Acknowledges the results that would survive a crash of this store. */
 export function acknowledgeSaved({ calls, saved }: CallsContext): void {
   for (; calls.unfinished < calls.end; calls.unfinished++) {
     const entry = champGet(calls.entries, calls.unfinished)

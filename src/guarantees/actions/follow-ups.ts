@@ -20,11 +20,11 @@ export interface Invocation {
   readonly args: Json | undefined
 }
 
-/** What `later` has asked for. */
+/** A validated argument of `later`. */
 export interface Planned extends Invocation {
   readonly atMs: number
   readonly user: Json | undefined
-  /** Undefined for the own room. */
+  /** Undefined for this room. */
   readonly room: string | undefined
   readonly orElse: Invocation | undefined
 }
@@ -41,11 +41,11 @@ export interface FollowUp extends Stored {
 
 export interface FollowUps {
   readonly scheduled: Schedule<FollowUp>
-  /** Those for other rooms that are due, until their end is saved. */
+  /** The due follow-ups for other rooms. Each stays here until its result is saved. */
   readonly outgoing: Champ<string, FollowUp>
   /** The next `order`. */
   readonly count: number
-  /** The approximate memory of all this. */
+  /** Approximate memory use. */
   readonly bytes: number
 }
 

@@ -49,7 +49,7 @@ export const callerFor: (context: StoreContext) => Caller = /* @__PURE__ */ memo
 
 function newCaller(context: StoreContext): Caller {
   const { clock, waiters } = context
-  /** Queued calls have a caller of their own, since acknowledging one acknowledges all earlier ones. */
+  /** Queued calls use a separate caller id, since acknowledging a call acknowledges all earlier calls of its caller. */
   const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
   let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
 
@@ -101,7 +101,7 @@ function newCaller(context: StoreContext): Caller {
     return entry?.isSent === false ? failed(reason) : unknown(operation, reason)
   }
 
-  /** Transports report no failed attempts, so waiting calls look at them. One timer serves all. */
+  /** Transports emit no event for a failed connection attempt, so waiting calls poll them on one shared timer. */
   function lookLater(): void {
     if (isLooking) return
     isLooking = true

@@ -17,7 +17,7 @@ import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
 import type { ActionsHost, CallerRights } from './state'
 
-/** What a server of rooms adds to the actions of a room. */
+/** The hooks through which a room server delivers follow-ups to other rooms. */
 export interface RoomLink {
   /** Throws for an invalid name. */
   readonly checkRoom: (room: unknown) => void

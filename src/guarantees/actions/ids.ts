@@ -1,8 +1,6 @@
 /**
- * The ids of calls. A call is `<caller>/<number>`, and a caller is `<random>.<start>`, with its start time in base 36.
- *
- * The start time tells a server when it may forget a caller. Each follow-up is a caller of its own, and starts with
- * `~`.
+ * A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
+ * determines when a server may forget the caller. Each follow-up has its own caller, which starts with `~`.
  */
 
 import { type OperationId, operationId } from '../../core/base/operation-id'

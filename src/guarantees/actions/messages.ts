@@ -1,4 +1,4 @@
-/** The messages between a caller (`calls`) and its server (`actions`), and the formats that their records share. */
+/** Call ids, the messages between a caller (`calls`) and its server (`actions`), and their checksummed records. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { readContext, writeContext } from '../../codec/replica-map'
@@ -12,7 +12,7 @@ import { readText, writeText } from '../../node/wire/blobs'
 import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
 import { isCallId } from './ids'
 
-/** What a caller wants from its server. */
+/** A request to the server about one call. */
 export interface Ask {
   readonly operation: OperationId
   /** `withdraw` makes a call fail unless it has run. `look` only asks for its result. */
@@ -35,10 +35,10 @@ export interface Answer extends Result {
   readonly operation: OperationId
 }
 
-/** The dots of some changes in each class. */
+/** A set of change ids (dots), for eventual and for causal data. */
 export type Dots = { readonly [Of in DataClass]: CausalContext }
 
-/** Each of `acks` tells the server to forget the results of a caller, up to that call. */
+/** Each entry of `acks` lets the server forget a caller's results, up to that call. */
 export interface ActionsMessage {
   readonly to: 'actions'
   readonly ask: Ask | undefined

@@ -37,7 +37,7 @@ export interface Registers {
   growth: number
 }
 
-/** What one action has made of a field: the value of a `register`, or else a replica. */
+/** One action's edit of a field: the new value of a `register`, or the new replica of any other type. */
 export interface FieldEdit {
   readonly field: ActionField
   readonly datum?: StrongDatum
@@ -86,7 +86,7 @@ export function editStrong(
   return replica === now ? undefined : { field, replica, bytes: 256 + 4 * bytesOf(type, delta.state) }
 }
 
-/** Adds the changes of the open fields to `values`, and those of `edits` in their place. */
+/** Encodes the decoded fields into `values`. An entry of `edits` overrides its field's current replica. */
 function withOpenFields(
   registers: Registers,
   values: Map<string, RegisterValue>,
@@ -108,7 +108,7 @@ export function keepStrong(registers: Registers, edits: readonly FieldEdit[]): v
   for (const { field, datum } of edits)
     if (datum !== undefined) values.set(field.key, withDatum(field, dataNow(field.key), datum))
   const growth = edits.reduce((sum, { bytes }) => sum + bytes, registers.growth)
-  // Near the limit, only the encoded fields tell.
+  // Near the size limit the estimate is too coarse, so the fields are encoded and measured.
   if (edits.some(({ field }) => bytesOfAll(dataNow(field.key)) + growth > messageBytesDefault)) {
     for (const [key, value] of withOpenFields(registers, values, edits)) checkSize(dataOf(registers, key), value)
     registers.open.clear()

@@ -1,8 +1,7 @@
 /**
- * What a server remembers about its callers, so that no call runs twice: the results that a caller has not
- * acknowledged, and the number up to which it has.
+ * Deduplicates calls. For each caller, the server keeps the highest acknowledged call number and all later results.
  *
- * Each result is a record, so a call costs nothing per caller or earlier call.
+ * Each result is a separate record, so the cost of a call does not grow with the number of callers or earlier calls.
  */
 
 import { type OperationId, operationIdParts } from '../../core/base/operation-id'
@@ -47,7 +46,7 @@ export interface Results {
   readonly forgottenMs: number
   /** The records for the next write. Null deletes one. */
   readonly unsaved: Champ<string, Uint8Array | null>
-  /** The approximate memory of all this. */
+  /** Approximate memory use. */
   readonly bytes: number
 }
 
@@ -137,7 +136,7 @@ export function acknowledge(draft: Draft, operation: OperationId): void {
   const caller = champGet(draft.callers, name)
   if (caller === undefined || number <= caller.floor) return
   raiseFloor(draft, name, number)
-  // Its time may have passed while it waited for this.
+  // `forgetExpired` skips unacknowledged follow-ups, so the expiry is scheduled again.
   if (isFollowUp(name)) draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
 }
 

@@ -21,10 +21,10 @@ import type { ActionField, ActionsContext, ActionsSettings } from './state'
 /** The data as the actions of one batch have left it. */
 export interface Draft {
   readonly replicas: Record<DataClass, Replica<AnyCrdt>>
-  /** The join of the batch's changes in each class. */
+  /** The batch's eventual changes merged into one delta, and likewise its causal changes. */
   readonly deltas: { [Of in DataClass]?: Delta<AnyCrdt> }
   readonly registers: Registers
-  /** The memory outside each class when the batch began. */
+  /** For eventual and for causal data: the memory that all other data used when the batch began. */
   readonly elsewhere: { [Of in DataClass]?: number }
 }
 
@@ -47,7 +47,7 @@ export interface Ran {
   readonly hasEdits: boolean
 }
 
-/** What one action has done, before it is checked. */
+/** The edits of one action, before the size limits are checked. */
 interface Edits {
   readonly classes: { [Of in DataClass]?: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>] }
   readonly strong: FieldEdit[]
@@ -107,7 +107,7 @@ function isPromise(given: unknown): given is Promise<unknown> {
   return typeof (given as { readonly then?: unknown } | null | undefined)?.then === 'function'
 }
 
-/** Returns what the schema of an action makes of its arguments. */
+/** Validates the arguments of an action, and returns the output of its schema. */
 function argumentsFor({ definitions }: ActionsSettings, action: string, args: Json | undefined): unknown {
   const definition = definitions.get(action)
   invariant(definition !== undefined, 'argument', () => `The server has no action ${show(action)}.`)
@@ -201,7 +201,7 @@ function valuesOf(context: ActionsContext, settings: ActionsSettings, draft: Dra
   )
 }
 
-/** Calls `work` inside one change of each class and of each strong field. */
+/** Calls `work` inside nested changes: one for eventual data, one for causal data and one per strong field. */
 function withEdits(
   context: ActionsContext,
   settings: ActionsSettings,

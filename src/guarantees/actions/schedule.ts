@@ -1,6 +1,6 @@
 /** A persistent priority queue by time, as a leftist heap. Adding an item and removing the first cost O(log n). */
 
-/** The earliest item, and the others. Undefined is the empty queue. */
+/** The root of the heap, which holds the earliest item. Undefined is the empty queue. */
 export type Schedule<Item> = Scheduled<Item> | undefined
 
 interface Scheduled<Item> {

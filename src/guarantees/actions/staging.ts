@@ -1,8 +1,6 @@
 /**
- * Saves the eventual and causal edits of actions before the node has them.
- *
- * Other changes are broadcast first, since peers return them after a crash. That would double an action, which runs
- * again.
+ * The eventual and causal edits of actions are saved before the node applies them. Ordinary changes are broadcast
+ * first, and peers restore them after a crash. For an action, which then runs again, that would double the edit.
  */
 
 import { persist } from '../../node/effects'
@@ -16,9 +14,11 @@ import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 
 /**
- * Writes a delta in this step, with all unsaved changes that the actions have seen. `after` is the version that has it.
+ * Writes a delta in this step, with all unsaved changes that the actions have seen. `after` is the state with the
+ * delta.
  *
- * A class has one write in flight. This one takes the place of an earlier one, which the disk finishes first.
+ * The node tracks one write in flight for eventual data, and one for causal data. This write supersedes an earlier one,
+ * which the disk finishes first.
  */
 export function writeStaged(
   context: StepContext,
@@ -42,7 +42,7 @@ export function writeStaged(
   writeOutbox(context, settings)
 }
 
-/** Merges and broadcasts a delta that is saved. Call it before the class learns that its write has ended. */
+/** Merges and broadcasts a saved delta. Call it before the replicated part learns that the write has finished. */
 export function publishStaged(context: StepContext, settings: ClassSettings, delta: Delta<AnyCrdt>): void {
   const { of, type, isVolatile } = settings
   keepOwn(context, settings, merge(type, context[of].sync.replica, delta), delta)

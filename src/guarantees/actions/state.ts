@@ -1,4 +1,4 @@
-/** The state of the part that runs actions, and what it needs from its store. This file has types only. */
+/** The state of a server that runs actions, including the queue of calls that wait for the next batch. */
 
 import type { Json } from '../../codec/value'
 import type { Champ } from '../../core/collections/champ'
@@ -18,7 +18,7 @@ export interface Definition {
   readonly run: (context: never, args: never) => unknown
 }
 
-/** A field of the schema. `of` is set if it is in a class of replicated data. */
+/** A field of the schema. `of` is set if it syncs as eventual or causal data. */
 export interface ActionField {
   readonly name: string
   readonly label: string
@@ -55,7 +55,7 @@ export interface ActionsHost {
   readonly isStopped: () => boolean
   /** Returns why the process has no memory for so many bytes. */
   readonly checkGrowth: (bytes: number) => string | undefined
-  /** Asks for the message `run`, and for a look at the outgoing follow-ups. Calling it twice is harmless. */
+  /** Schedules a `RunMessage` and the delivery of outgoing follow-ups. Calling it twice is harmless. */
   readonly notify: () => void
 }
 
@@ -85,7 +85,7 @@ export interface Reply {
   hasEdits: boolean
 }
 
-/** A batch whose write is under way. Nothing of it is published until then. */
+/** A batch that is being written. Its edits and results are published once the write is durable. */
 export interface Staged {
   readonly token: number
   readonly deltas: { readonly [Of in DataClass]?: Delta<AnyCrdt> | undefined }
@@ -107,14 +107,13 @@ export interface ActionsState {
   readonly loads: Champ<string, Load>
   /** The approximate memory of the waiting calls. */
   readonly waitingBytes: number
-  /** What other rooms have answered, by follow-up. */
+  /** The results from other rooms, by follow-up id. */
   readonly answered: Champ<string, Result>
   readonly staged: Staged | undefined
   /** The time of the follow-up for which the timer runs. */
   readonly timedMs: number | undefined
 }
 
-/** What the part adds to the state of a node. */
 export interface WithActions {
   actions: ActionsState
 }

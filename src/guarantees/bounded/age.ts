@@ -1,7 +1,5 @@
 /**
- * How old the data of a node may be, by what its members have said.
- *
- * Left out: how they are asked, and what an answer proves (`part.ts`, `state.ts`).
+ * Computes the maximum staleness of a node's data from the members' answers to its polls. `part.ts` sends the polls.
  */
 
 import { type CausalContext, countDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -11,36 +9,32 @@ import type { DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import type { WithAges } from './state'
 
-/** Two clocks, when somebody looks. */
 export type Now = Pick<Moment, 'wallMs' | 'monotonicMs'>
 
 /**
- * How many milliseconds have passed since a moment, at most. The monotonic clock stands still while some machines
- * sleep, the wall clock may be set back: the one that counted more is believed.
+ * Returns an upper bound of the elapsed time. The monotonic clock may stop during sleep, and the wall clock may be set
+ * back, so the larger difference counts.
  */
 export function passedMs(since: Now, now: Now): number {
   return Math.max(0, now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs)
 }
 
-/**
- * A wall clock that falls behind by more, from one look to the next, was set back: clocks that differ in their rates do
- * not.
- */
+/** A wall clock that loses more than this between two readings was set back. Ordinary drift is far smaller. */
 const setBackMsMin = 1000
 
 /**
- * Whether the wall clock was set back since it was ahead by `aheadMs`. The machine may have slept meanwhile, and no
- * clock tells how long.
+ * Returns true if the wall clock was set back since it led the monotonic clock by `aheadMs`. The machine may also have
+ * slept meanwhile, and then neither clock shows the elapsed time.
  */
 export function isSetBack(aheadMs: number, { wallMs, monotonicMs }: Now): boolean {
   return wallMs - monotonicMs < aheadMs - setBackMsMin
 }
 
 /**
- * How many milliseconds ago any member had something of a class that is not here, at most; undefined when that cannot
- * be said. O(m) for m members.
+ * Returns an age such that this node has everything that any member had that long ago, or undefined if none is proven.
+ * O(m) for m members.
  *
- * A member alone is never behind; who knows no members never knows.
+ * A sole member is never stale. A node that knows no members cannot prove any age.
  */
 export function ageIn(
   state: Pick<NodeState, 'self' | 'members'> & WithAges & Partial<Pick<NodeState, 'aheadMs'>>,
@@ -58,7 +52,7 @@ export function ageIn(
   return ageMs
 }
 
-/** The other members of whom it is proven that nothing is missing that they had so long ago. */
+/** Returns the other members whose data of `boundMs` ago is proven to have arrived. */
 export function provenBy(state: NodeState & WithAges, of: DataClass, now: Now, boundMs: number): readonly string[] {
   if (isSetBack(state.aheadMs, now)) return []
   return othersIn(state).filter(name => {
@@ -67,12 +61,12 @@ export function provenBy(state: NodeState & WithAges, of: DataClass, now: Now, b
   })
 }
 
-/** The members but this node, those to be included. */
+/** Returns the members except this node, including those that are being added. */
 export function othersIn({ self, members }: Pick<NodeState, 'self' | 'members'>): readonly string[] {
   return votersOf(members).filter(name => name !== self)
 }
 
-/** How many writes of a class members are known to have that are not here. O(m w) for m members and w writers. */
+/** Counts the writes that members are known to have and this node lacks. O(m w) for m members and w writers. */
 export function missingWrites(state: NodeState & WithAges, of: DataClass): number {
   const { replica, peers } = state[of].sync
   let missing: CausalContext = { ids: [], values: [] }

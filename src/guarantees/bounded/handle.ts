@@ -106,7 +106,7 @@ export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'se
   readonly subscribe: Subscribe<BoundedRead<Value<T>, Otherwise>>
 }
 
-/** What a read showed, and how old that was when it was looked at last. */
+/** A cached read, with its latest age measurement. */
 interface Shown {
   readonly kind: 'fresh' | 'tooStale'
   readonly value: unknown
@@ -119,10 +119,9 @@ interface Measured extends Now {
   readonly missing: number
 }
 
-/** What `open` loads for such fields. */
 export const runtime: Runtime<Bounded<AnyCrdt>> = {
   part(fields) {
-    // The smallest bound of each class counts.
+    // Eventual and causal data are each polled for the strictest limit among their fields.
     const bounds: { [Of in DataClass]?: number } = {}
     for (const { datum } of fields)
       bounds[datum.over] = Math.min(bounds[datum.over] ?? datum.stalenessMs, datum.stalenessMs)
@@ -155,7 +154,7 @@ function boundedHandle<T extends AnyCrdt>(
     if (last === undefined || last.kind !== kind || !Object.is(last.value, value))
       last = shownOf(kind, value, measured, isFresh || otherwise === 'serve', now)
     else last.measured = measured
-    // Until then nothing but an event can make it another.
+    // Notifies subscribers when the limit passes. Until then, only an event can change the read.
     if (ageMs !== undefined && (isFresh || isServed)) time.wakeIn((isFresh ? stalenessMs : serveMs) - ageMs + 1)
     return last.read as Read
   }
@@ -193,7 +192,7 @@ function boundedHandle<T extends AnyCrdt>(
   }
 }
 
-/** How old the data are by what members have said, and by what has come back over the stream of an engine. */
+/** Returns the larger of the age that the members prove and the age that the relay engine proves. */
 function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefined {
   const byMembers = ageIn(context.state<WithAges>(), of, at)
   if (context.relay === undefined) return byMembers
@@ -203,7 +202,7 @@ function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefine
   return Math.max(byMembers ?? 0, passedMs(proven, at))
 }
 
-/** What a read gives. Of what is held longer the age goes on. */
+/** Creates a read whose age keeps growing while the application holds it. */
 function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasValue: boolean, now: () => Now): Shown {
   const age: Age = {
     get stalenessMs() {
@@ -219,7 +218,7 @@ function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasVal
   return shown
 }
 
-/** Counts anew only when something was heard or changed. */
+/** Counts the missing writes, and caches the count until one of its inputs changes. */
 function missingCounter(context: StoreContext, of: DataClass): () => number {
   let last: readonly unknown[] = []
   let missing = 0
@@ -247,13 +246,11 @@ function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: numbe
   return failed(`${why} ${reason}`, { needed: others.length, got: by.length, by })
 }
 
-/** A timer for as long as it is kept. */
+/** A timer that runs only while it has subscribers. */
 export interface TimeKeeper {
-  /**
-   * Something may be another in so many milliseconds. A timer that runs out earlier will do: who is woken looks again.
-   */
+  /** Wakes within `ms`. An earlier timer is kept, because the woken reader schedules the next one. */
   readonly wakeIn: (ms: number) => void
-  /** Keeps time until the function given back is called. */
+  /** Enables the timer until the returned function is called. */
   readonly keep: () => () => void
 }
 
@@ -262,7 +259,6 @@ interface Timer {
   readonly stop: () => void
 }
 
-/** Keeps time by a clock, and calls `wake`. */
 export function timeKeeper(clock: Clock, wake: () => void): TimeKeeper {
   let keeping = 0
   let timer: Timer | undefined

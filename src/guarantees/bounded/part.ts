@@ -1,8 +1,8 @@
 /**
- * The steps by which a node learns how old it is: whom it asks when, and what it answers.
+ * Polls the members to measure the staleness of a node's data, and answers the polls of other nodes.
  *
- * Nothing of it is durable, and an answer counts in the life of the asker in which it was asked for: an earlier one may
- * have had what a crash took. Left out: what answers prove (`state.ts`).
+ * Nothing is persisted. An answer is valid only for the node instance that sent the poll, because an earlier instance
+ * may have had changes that a crash lost. `age.ts` evaluates the answers.
  */
 
 import { subtractContexts } from '../../clocks/causal-context'
@@ -22,7 +22,7 @@ import { ageIn, isSetBack, othersIn } from './age'
 import type { AgeContext, AgeMessage, Bounds, WithAges } from './state'
 import { emptyAge, emptyAges, withAnswer, withGrowth, withQuestion } from './state'
 
-/** How often those are asked again at least who keep this node from being young enough. */
+/** The longest polling interval while the data is stale. */
 const againMs = 1000
 
 /** Makes the part. Without bounds it only answers other nodes. */
@@ -46,7 +46,7 @@ export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest,
   }
 }
 
-/** Asks all other members, or one peer if it is one, about each class that has a bound. */
+/** Polls all other members, or only `peer`, about the data that has a staleness limit. */
 function askAges(context: AgeContext, bounds: Bounds, peer?: string): void {
   for (const of of classes) if (bounds[of] !== undefined) ask(context, of, peer)
 }
@@ -60,10 +60,7 @@ function ask(context: AgeContext, of: DataClass, peer?: string): void {
   for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
 }
 
-/**
- * Before a step: what was proven before the wall clock was set back is of an age that nobody knows. So all are asked
- * again.
- */
+/** Discards all proofs and polls again if the wall clock was set back, because their age is then unknown. */
 function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
   if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
   const { eventual, causal } = context.ages
@@ -71,9 +68,7 @@ function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void
   askAges(context, bounds)
 }
 
-/**
- * A third of the bound leaves time for an answer, and for one that is lost. Nodes that start together soon ask apart.
- */
+/** Polls three times per limit, which leaves time for one lost answer. Jitter spreads out nodes that start together. */
 function askLater(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
   if (boundMs === undefined) return
   const ageMs = ageIn(context, of, context.moment)
@@ -83,22 +78,21 @@ function askLater(context: AgeContext, of: DataClass, boundMs: number | undefine
   setTimer(context, ['age', of], afterMs)
 }
 
-/** Another node asks what is here, or answers. */
 function receiveAge(context: AgeContext, from: string, message: AgeMessage): void {
   const { of, asker, number } = message
   const { sync } = context[of]
   if (message.kind === 'ask') {
-    // What it is known to have need not be named: an idle member answers with a few bytes.
+    // Omits the changes that the peer is known to have, so an idle member answers with a few bytes.
     const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
     send<AgeMessage>(context, from, { to: 'age', kind: 'answer', of, asker, number, epoch: context.members.epoch, has })
   } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier instance dropped')
-  // There may be members of whom this node has not heard yet. They have not been asked.
+  // A later epoch may have members that this node does not know, and so has not polled.
   else if (message.epoch > context.members.epoch) askFor(context, from)
   else if (othersIn(context).includes(from))
     context.ages = { ...context.ages, [of]: withAnswer(context.ages[of], from, message, sync.replica.seen) }
 }
 
-/** After a step: what came in it may be what an answer told of. */
+/** Changes that arrived in this step may complete a pending answer. */
 function followAges(context: AgeContext, before: NodeState): void {
   for (const of of classes) {
     const { replica } = context[of].sync
@@ -108,7 +102,6 @@ function followAges(context: AgeContext, before: NodeState): void {
   }
 }
 
-/** The codec of the part. */
 export const ageCodec: MessageCodec<AgeMessage> = {
   write: writeAge,
   read: (from, _, kind) => readAge(from, kind === 'ask'),

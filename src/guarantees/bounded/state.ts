@@ -1,10 +1,7 @@
 /**
- * What members have said to questions about the age of a class of data, and from when on that proves that nothing is
- * missing.
- *
- * A question is a moment by the clocks of who asks. A member that gets it answers, later, with what it has. Once all of
- * that is here, nothing is missing that the member had when it was asked. So no clock is compared with another's. Left
- * out: who is asked when (`part.ts`), and what it means for a node (`age.ts`).
+ * A node records the time of each poll by its own clocks. A member answers with the ids of the changes that it has.
+ * Once all of them have arrived, the node has everything that the member had at the time of the poll. So clocks of
+ * different nodes are never compared.
  */
 
 import { type CausalContext, contextLeq, subtractContexts } from '../../clocks/causal-context'
@@ -14,27 +11,26 @@ import type { DataClass } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 
-/** When members were asked, by both clocks of who asked. */
+/** The number of a poll, and the local time at which it was sent. */
 export interface AskedAt {
   readonly number: number
   readonly wallMs: number
   readonly monotonicMs: number
 }
 
-/** What is known of the age of a class of data. */
+/** The polling state of eventual or of causal data. */
 export interface AgeState {
-  /** How many questions were asked in this life; the last has this number. */
+  /** The number of the latest poll since this node started. */
   readonly count: number
-  /** The questions that may still be answered, oldest first. */
+  /** The polls that may still be answered, oldest first. */
   readonly asked: readonly AskedAt[]
   readonly members: ReadonlyMap<string, MemberAge>
 }
 
-/** What one member has said. */
 interface MemberAge {
-  /** Of all that it had then nothing is missing here. */
+  /** This node has everything that the member had at this poll. */
   readonly proven: AskedAt | undefined
-  /** Answers of which something is not here yet, oldest first. */
+  /** The answers whose changes have not all arrived, oldest first. */
   readonly open: readonly OpenAnswer[]
 }
 
@@ -43,29 +39,25 @@ interface OpenAnswer {
   readonly lacking: CausalContext
 }
 
-/**
- * How many questions are remembered. Three or four are asked in the time of a bound, so who answers later proves
- * nothing of use.
- */
+/** The number of polls to remember. Three or four are sent per staleness limit, so an older answer is useless. */
 const askedMax = 64
-/** How many answers of a member wait for what they told of. Beyond, the newest takes the place of the last. */
+/** The maximum number of pending answers per member. Beyond it, a new answer replaces the last one. */
 const openMax = 8
 
 const nothingSaid: MemberAge = { proven: undefined, open: [] }
 
 const noMembers: ReadonlyMap<string, MemberAge> = /* @__PURE__ */ new Map()
 
-/** Nothing is proven, and no question is under way. Answers to earlier ones, if there were some, count no more. */
+/** Pass the previous `count`, so that late answers to earlier polls match no new poll. */
 export function emptyAge(count = 0): AgeState {
   return { count, asked: [], members: noMembers }
 }
 
-/** Nothing is proven of any class. */
 export const emptyAges: () => Readonly<Record<DataClass, AgeState>> = /* @__PURE__ */ once(() => {
   return { eventual: emptyAge(), causal: emptyAge() }
 })
 
-/** Remembers a question. */
+/** Records a poll, and returns its number with the new state. */
 export function withQuestion(
   { count, asked, members }: AgeState,
   { wallMs, monotonicMs }: Moment,
@@ -74,10 +66,7 @@ export function withQuestion(
   return [number, { count: number, asked: [...asked.slice(1 - askedMax), { number, wallMs, monotonicMs }], members }]
 }
 
-/**
- * A member has answered a question: it has `has`, and what it was told that is here. The same state when that proves
- * nothing new.
- */
+/** Records a member's answer. Returns the same state if the poll is unknown, or a later one is already proven. */
 export function withAnswer(
   age: AgeState,
   name: string,
@@ -93,7 +82,7 @@ export function withAnswer(
   return withMember(age, name, settled({ proven, open: next }, seen))
 }
 
-/** More is here than before: answers may have become true. */
+/** Turns pending answers into proofs once `seen` includes their changes. */
 export function withGrowth(age: AgeState, seen: CausalContext): AgeState {
   let next = age
   for (const [name, member] of age.members) {
@@ -107,20 +96,14 @@ function withMember({ count, asked, members }: AgeState, name: string, member: M
   return { count, asked, members: new Map(members).set(name, member) }
 }
 
-/**
- * The newest answer of which nothing is missing makes all before it useless, also those that wait for what a crash
- * took.
- */
+/** The newest complete answer supersedes all earlier ones, even those that wait for changes lost in a crash. */
 function settled(member: MemberAge, seen: CausalContext): MemberAge {
   const newest = member.open.findLast(({ lacking }) => contextLeq(lacking, seen))
   if (newest === undefined) return member
   return { proven: newest.at, open: member.open.filter(({ at }) => at.number > newest.at.number) }
 }
 
-/**
- * What a node asks members to learn how old it is, and what they answer: the question's number counts in one life of
- * the asker.
- */
+/** A poll or its answer. `asker` identifies the node instance within which `number` is unique. */
 export type AgeMessage =
   | {
       readonly to: 'age'
@@ -129,7 +112,7 @@ export type AgeMessage =
       readonly asker: SyncSession
       readonly number: number
     }
-  /** `has`: what is here, less what the asker is known to have. */
+  /** `has` lists the member's changes, except those that the asker is known to have. */
   | {
       readonly to: 'age'
       readonly kind: 'answer'
@@ -140,10 +123,9 @@ export type AgeMessage =
       readonly has: CausalContext
     }
 
-/** The smallest bound on the age of each class; of a class without one nobody is asked. */
+/** The strictest staleness limit of eventual and of causal data. Data without a limit is not polled. */
 export type Bounds = { readonly [Of in DataClass]?: number }
 
-/** What the part adds to the state of a node. */
 export interface WithAges {
   ages: Readonly<Record<DataClass, AgeState>>
 }

@@ -1,9 +1,9 @@
 /**
- * Messages of a stream that are larger than the engine takes: cut by who sends them, put together by all who follow.
+ * Splits stream messages that exceed the engine's size limit, and reassembles them.
  *
- * Parts of several senders may be mixed. What was begun when a snapshot was made is in the snapshot, since who joins
- * from it has not read the first parts. A sender that takes too long over a message begins it anew; all who follow
- * forget it after the same message.
+ * Parts of different senders may interleave. A snapshot includes the incomplete messages, because a reader that starts
+ * from it has missed their first parts. All readers drop an incomplete message at the same stream position, and its
+ * sender then resends it.
  */
 import { DecodeError } from '../../codec/decode-error'
 import { sizeMaxDefault } from '../../codec/format'
@@ -11,21 +11,21 @@ import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, write
 
 /** A message, or a part of one. */
 export interface Part {
-  /** Who sent it: a life of a store. */
+  /** Identifies one run of the sending store. */
   readonly from: string
-  /** Its number among those of the sender, from 1. */
+  /** The sender's message number, from 1. */
   readonly number: number
-  /** Which part it is, from 0, and of how many. */
+  /** The index of this part among `count` parts. */
   readonly at: number
   readonly count: number
   readonly bytes: Uint8Array
 }
 
-/** Tells messages of this kind from anything else that is in the stream. */
+/** A magic number that distinguishes these messages from foreign data in the stream. */
 const mark = 0x4d53
-/** What a part costs besides its bytes, at most. */
+/** An upper bound of the size of a part's header. */
 export const partOverhead = 512
-/** After how many messages of the stream a message that was begun is given up. */
+/** An incomplete message is dropped after this many later stream messages. */
 export const partsAgeMax = 10_000
 
 /** Returns the parts of a message. They announce `unsent` more parts. */
@@ -80,19 +80,19 @@ export interface Begun {
   age: number
 }
 
-/** What was begun and is not whole yet. */
+/** The reassembly buffer for incomplete messages. */
 export interface Assembly {
   /** By sender, oldest first. */
   readonly pending: ReadonlyMap<string, Begun>
-  /** The message that is whole with this part. Throws `DecodeError` when it would be too large. */
+  /** Adds a part, and returns the message if it is now complete. Throws `DecodeError` if it would be too large. */
   readonly take: (part: Part) => Uint8Array | undefined
-  /** Forgets what was begun: others will not read its first parts. */
+  /** Drops all incomplete messages. */
   readonly clear: () => void
   readonly write: (to: BlobWriter, more?: readonly Begun[]) => void
   readonly read: (from: BlobReader) => void
 }
 
-/** Puts messages together. One message of each sender at a time. */
+/** Holds at most one incomplete message per sender. */
 export function assembly(): Assembly {
   const begun = new Map<string, Begun>()
   return {
@@ -103,7 +103,7 @@ export function assembly(): Assembly {
       if (count === 1) return bytes
       const known = begun.get(from)
       const before = known?.parts[0]?.number === number ? known.parts : []
-      // A part that comes twice, or without those before it.
+      // Ignores a duplicate, and a part whose predecessors are missing.
       if (at !== before.length) return undefined
       const parts = [...before, part]
       const size = sizeOf(parts)

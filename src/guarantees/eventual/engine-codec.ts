@@ -61,7 +61,8 @@ export function streamCodec(
       return decode(type, bytes, within)
     } catch (error) {
       if (!(error instanceof DecodeError && error.code === 'type' && layouts.hasRival())) throw error
-      // Two types were first written at the same time. The later one is carried, which only the named form can express.
+      // Two stores created the field concurrently with different types. The later type is kept as an unknown field,
+      // which only the encoding with field names can express.
       const carrier = translator().carrierOf(recordOutline) as AnyCrdt
       const named = encode(namedForm(carrier), decode(carrier, bytes, within))
       return decode(type, named, { ...limits, schemas: schemasWith([], translator, false) })
@@ -99,7 +100,7 @@ export function streamCodec(
   }
 }
 
-/** What is wrong with a message for everybody, whatever program and options they have. */
+/** The decoding errors that do not depend on the reader's release, schema or limits. */
 const damage: readonly string[] = ['checksum', 'malformed', 'non-canonical', 'truncated']
 
 /** Returns true if all readers refuse a message alike, so that nothing depends on it. */
@@ -107,7 +108,7 @@ export function isDamage({ code }: DecodeError): boolean {
   return damage.includes(code)
 }
 
-/** Says why a stream is not read any further. */
+/** Returns the status text for a stream that the store has stopped reading. */
 export function problemOf({ code, message }: DecodeError): string {
   const isNewer = code === 'upgrade' || code === 'version'
   const why = isNewer ? 'data of a newer program. Upgrade this one' : 'data that this store cannot decode'

@@ -1,6 +1,6 @@
 /**
- * Gives servers that hold the same dots in a stream their turns. All of them read the same holds at about the same
- * time, and so compute the same times.
+ * Servers that announce holds for the same changes take turns to decide about them. They all read the same holds at
+ * about the same time, so they compute the same schedule.
  */
 
 import { type CausalContext, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
@@ -21,23 +21,22 @@ interface Turn {
 }
 
 export interface Turns {
-  /** The holds that were read as they came, and are not due yet. */
+  /** The holds that were read live, and are not due yet. */
   readonly open: readonly Turn[]
   /**
-   * The holds that were read while catching up, as one. Their age is unknown, so others would compute other times from
-   * them.
+   * The union of the holds read while catching up. Their age is unknown, so they cannot be part of the shared schedule.
    */
   readonly old?: Omit<Turn, 'sender'> | undefined
 }
 
-/** How long after a hold or a decision the other servers are taken to have read it. */
+/** The assumed time until all servers have read a hold or a decision. */
 const readMs = 2000
 
 const overlap = (a: ClassDots, b: ClassDots): boolean => classes.some(of => !contextsDisjoint(a[of], b[of]))
 
 /**
- * Adds a hold, and returns when its sender may decide: after its earlier holds, and after those of others for the same
- * dots.
+ * Adds a hold, and returns when its sender may decide: after its earlier holds, and after overlapping holds of other
+ * servers.
  */
 export function withTurn(
   turns: Turns,

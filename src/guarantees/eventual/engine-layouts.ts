@@ -1,10 +1,9 @@
 /**
- * The layouts of the schema versions that write to a stream. Readers need them for positional bytes, and they record
- * the stream's types.
+ * A layout lists the field names and types of one schema version. Readers of a stream need the writers' layouts to
+ * decode fields by position, and to detect conflicting types.
  *
- * A layout is published as messages that are begun and never finished (`engine-chunks.ts`). Every release keeps those
- * in its snapshots without reading them, and drops them when they are old. So writers renew their layout, and versions
- * that no longer write are forgotten.
+ * A layout is published as incomplete messages (`engine-chunks.ts`). Every release keeps those in its snapshots without
+ * reading them, and drops them when they are old. So writers renew their layout, and unused versions expire.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -20,15 +19,15 @@ import { type Assembly, type Begun, encodePart, joined, type Part, partOverhead,
 export interface StreamLayouts {
   /** Reads the layouts that the stream has now. Returns true if one was not known before. */
   readonly update: () => boolean
-  /** Returns those, and some that it had earlier. The same list until one is added. */
+  /** Returns the current layouts and some earlier ones. The array keeps its identity until one is added. */
   readonly known: () => readonly Layout[]
-  /** Describes a field that the stream first recorded with another type than the own one. */
+  /** Describes a field whose first recorded type differs from the type in this schema. */
   readonly conflict: () => string | undefined
   /** Returns true if any recorded version has another type for a field. */
   readonly hasRival: () => boolean
-  /** Returns the messages that record the own layout; none while the stream has a recent copy. */
+  /** Returns the messages that publish this schema's layout; none while the stream has a recent copy. */
   readonly renewal: () => readonly Uint8Array[]
-  /** Returns what a snapshot must add to have the own layout. */
+  /** Returns the entries that a snapshot needs in order to include this schema's layout. */
   readonly forSnapshot: () => readonly Begun[]
 }
 
@@ -42,7 +41,7 @@ export function isLayoutPart({ from }: Part): boolean {
   return from.startsWith(prefix)
 }
 
-/** Tracks the layouts among the begun messages. */
+/** Tracks the layouts among the incomplete messages. */
 export function streamLayouts(
   plan: Pick<Plan, DataClass>,
   begun: Assembly,
@@ -92,7 +91,7 @@ export function streamLayouts(
     renewal: () =>
       pieces().flatMap(piece => {
         const { age = renewalAge, parts = [] } = begun.pending.get(piece.from) ?? {}
-        // Only another number replaces what was begun.
+        // An incomplete message is replaced only by one with a different number.
         return age < renewalAge ? [] : [encodePart({ ...piece, number: (parts[0]?.number ?? 0) + 1 })]
       }),
     // Stores that follow the stream do not read the snapshot, so this copy is already due for renewal.
@@ -115,7 +114,7 @@ function parseLayout(bytes: Uint8Array): Layout | undefined {
   try {
     const text = readBlobs(bytes, {}, ({ head }) => head.value())
     const layout: unknown = typeof text === 'string' && JSON.parse(text)
-    // The record around the two classes does not count for the depth.
+    // The outer record, which holds the eventual and the causal layout, does not count towards the depth limit.
     return isLayout(layout, -1) && layout[0] === recordOutline ? layout : undefined
   } catch (error) {
     if (error instanceof DecodeError || error instanceof SyntaxError) return undefined

@@ -1,8 +1,9 @@
 /**
- * The voids and holds of servers that share a stream (`docs/internals/outbox.md`).
+ * Notices between servers that share a stream (`docs/internals/outbox.md`). A void is the id of a rejected change. A
+ * hold announces that a server is about to accept or reject a change that another server may also have received.
  *
- * A notice is a message whose last part is never sent, so earlier releases skip it. A snapshot holds the voids as such
- * a part too.
+ * A notice is a message whose last part is never sent, so earlier releases skip it. Snapshots store voids in the same
+ * form.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -41,7 +42,7 @@ export interface StreamNotices {
   readonly fromSnapshot: () => ClassDots | undefined
   readonly forSnapshot: () => readonly Begun[]
   readonly forget: () => void
-  /** Tells the node what the stream has, while a client waits for that. */
+  /** Reports the stream's changes to the node, while a client waits for them to be saved. */
   readonly reportSaved: () => void
 }
 
@@ -77,7 +78,7 @@ export function streamNotices({
   isEnding,
 }: NoticeParts): StreamNotices {
   const sender = prefix + self
-  /** What the stream is known to have. */
+  /** The voids that the stream is known to have. */
   let voids = noDots()
   let sentRound = 0
   let turns: Turns = { open: [] }
@@ -104,7 +105,8 @@ export function streamNotices({
     const holds = newHolds()
     if (holds === undefined && !hasNewVoids()) return [[], () => {}]
     const own = both(ownVoids)
-    // After a dispute, the content under known dots has changed.
+    // If one server accepted a change that another rejected, content has changed under known ids. So the full state is
+    // sent.
     const versions = both(of =>
       haveSameDisputes(joinContexts(own[of], voids[of]), voids[of])
         ? undefined

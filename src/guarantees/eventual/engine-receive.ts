@@ -1,6 +1,4 @@
-/**
- * Taking in what a stream says: filtered like changes of peers, then joined.
- */
+/** Filters the changes from a stream like those of peers, and merges them. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { highestOf, subtractContexts } from '../../clocks/causal-context'
@@ -21,13 +19,11 @@ import type { StreamContent } from './engine-stream'
 
 const andLater = ', and so are all later ones until this store restarts'
 
-/** Who takes it in. */
 export interface Taker {
   readonly state: () => NodeState
   readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' | 'relayed' }>) => void
 }
 
-/** What taking in needs. */
 export interface TakingParts {
   readonly context: Taker
   readonly label: string
@@ -37,8 +33,8 @@ export interface TakingParts {
 }
 
 /**
- * Returns a function that joins the content of a message, after its voids. What is refused is told, and nothing later
- * of its writer is taken in, where it is clear who that is. Throws only when the store is closed.
+ * Returns a function that applies a message: first the ids of rejected changes (`voids`), then its content. Forbidden
+ * content is reported, and its writer is blocked if it has only one. The function throws only if the store is closed.
  */
 export function taking({
   context,
@@ -58,7 +54,7 @@ export function taking({
     const { replica } = context.state()[of].sync
     const reason = changeFilter?.(incomingOf(of, label, plan[of], replica, merge(plan[of], deltaOf(replica), delta)))
     if (reason === undefined) return undefined
-    // The log keeps it, so what builds on it would follow.
+    // The change stays in the stream, and the writer's later changes would depend on it.
     const guilty = news.length === 1 ? news : []
     for (const writer of guilty) forbidden.add(writer)
     return `Changes of ${news.join(', ')} are rejected${guilty.length > 0 ? andLater : ''}. ${reason}`

@@ -1,8 +1,8 @@
 /**
- * What a stream is known to hold, so that a message has all that is here and not there, and nothing else.
+ * Tracks the content of a stream, so that a message carries exactly the local changes that the stream lacks.
  *
- * It is kept as a version of each class of data, which shares its structure with the replica: what is lacking is their
- * difference, however long ago they were equal. Left out: sending and following (`engine.ts`).
+ * The content is kept as a state that shares its structure with the replica. A diff of the two finds the missing
+ * changes, however long ago they were equal. `engine.ts` publishes and reads the messages.
  */
 import {
   type CausalContext,
@@ -23,22 +23,20 @@ import type { Plan } from '../../store/plan'
 import type { AnyCrdt } from '../../types/contract'
 import type { StreamWriters } from './engine-writers'
 
-/** A delta or a version of each class of data; undefined where there is nothing. */
+/** A delta or a full state, for eventual and for causal data. Undefined means empty. */
 export type StreamContent = { readonly [of in DataClass]: Delta<AnyCrdt> | undefined }
 
-/** What a stream is known to hold. */
+/** The known content of a stream. */
 export interface EngineStream {
-  /**
-   * Whether something is here that the stream lacks, and if so whether to write it now, or later if nobody else does.
-   */
+  /** Returns `now` if this store must publish changes, and `later` if another store is expected to publish them. */
   readonly isBehind: () => 'no' | 'later' | 'now'
-  /** What the stream lacks, and the versions that it will hold with it. */
+  /** Returns the changes that the stream lacks, and the states that it will hold once it has them. */
   readonly lacking: () => { readonly content: StreamContent; readonly versions: StreamContent }
-  /** The stream holds this, too; the replicas have taken it in. */
+  /** Records content of the stream that the local replicas have already merged. */
   readonly holds: (content: StreamContent) => void
-  /** The stream holds whole states, whose content may differ under known dots. */
+  /** Records full states in the stream. Their content may differ under known change ids. */
   readonly joins: (versions: StreamContent) => void
-  /** Nobody knows any more what the stream holds. */
+  /** Resets the known content to empty. */
   readonly forget: () => void
   readonly hasDot: (of: DataClass, id: ReplicaId, counter: number) => boolean
   readonly versions: () => StreamContent
@@ -46,7 +44,6 @@ export interface EngineStream {
 
 const classes = ['eventual', 'causal'] as const
 
-/** A stream of which nothing is known. */
 export function engineStream(
   plan: Plan,
   view: (of: DataClass) => SyncView<AnyCrdt>,
@@ -55,7 +52,7 @@ export function engineStream(
   const replica = (of: DataClass): Replica<AnyCrdt> => view(of).replica
   const nothing = { eventual: emptyDelta<AnyCrdt>(plan.eventual), causal: emptyDelta<AnyCrdt>(plan.causal) }
   const held = { ...nothing }
-  /** What was compared last and found to be in the stream: most batches change nothing here. */
+  /** Caches the last version that was fully in the stream, because most batches change nothing. */
   const equal: { [of in DataClass]?: CausalContext | undefined } = {}
 
   function isLacking(of: DataClass): boolean {
@@ -74,7 +71,7 @@ export function engineStream(
 
   function isNow(of: DataClass): boolean {
     const { id, seen } = replica(of)
-    // Also what was there before, and the engine has lost.
+    // The second check finds earlier local changes that the engine has lost.
     return isDue(of, view(of), held[of].seen) || highestOf(seen, id) > highestOf(held[of].seen, id)
   }
 
@@ -91,7 +88,7 @@ export function engineStream(
       for (const of of classes) {
         const more = content[of]
         if (more === undefined) continue
-        // Mostly the replica is what the stream holds now, and nothing needs to be joined a second time.
+        // Usually the replica now equals the stream, which saves a second merge.
         const isAll = contextLeq(replica(of).seen, joinContexts(held[of].seen, more.seen))
         held[of] = isAll ? deltaOf(replica(of)) : merge<AnyCrdt>(plan[of], held[of], more)
       }
@@ -115,7 +112,7 @@ export function engineStream(
   }
 }
 
-/** How many changes there are. */
+/** Counts the changes. */
 export function countOf(content: StreamContent): number {
   return classes.reduce((sum, of) => sum + countDots(content[of]?.seen ?? emptyContext()), 0)
 }

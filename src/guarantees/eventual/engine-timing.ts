@@ -4,31 +4,23 @@
  * The store whose message makes a snapshot due writes it. All stores read the same order, so they need no coordination.
  * If that store fails, the snapshot is due again after a quarter of the interval. Of two snapshots, the engine keeps
  * the later.
- *
- * See `engine-stream.ts` for the content, `engine-writers.ts` for changes that can wait, and `engine.ts` for sending.
  */
 import type { Clock } from '../../store/platform'
 
 const nowMs = 5
-/**
- * Each message has its price: those with more than so many changes are followed by a longer wait, up to ten times as
- * long.
- */
+/** Each message has a fixed cost, so a message with more changes than this stretches the next wait, up to tenfold. */
 const manyChanges = 100
 const stretchMax = 10
-/**
- * How long changes wait that others write, too. Each store waits for another time, so that mostly one of them writes if
- * those do not.
- */
+/** The minimum wait for changes that another store should publish. With jitter, usually only one store steps in. */
 const laterMs = 1000
 
-/** Waits for the moment of the next message. */
+/** The timer for the next message. */
 export interface Gathering {
-  /** There is something to send. */
+  /** Schedules a message. */
   readonly begin: (when: 'now' | 'later') => void
-  /** A message with so many changes goes now. */
+  /** Records that a message with this many changes is being sent. */
   readonly sent: (changes: number) => void
-  /** There is nothing to send any more. */
+  /** Cancels the scheduled message. */
   readonly end: () => void
 }
 
@@ -86,18 +78,17 @@ export interface RelayOptions {
   readonly snapshotMessages?: number
 }
 
-/** Counts what came since the last snapshot. */
+/** Counts the messages and bytes since the last snapshot. */
 export interface SnapshotDuty {
-  /** A message was read; whether its sender is to make a snapshot now. */
+  /** Counts a message. Returns true if its sender must write a snapshot now. */
   readonly read: (bytes: number) => boolean
-  /** There is a new snapshot, of this size where that is known. */
+  /** Restarts the count after a snapshot, whose size may be unknown. */
   readonly saved: (size: number | undefined) => void
 }
 
-/** Begins to count. */
 export function snapshotDuty({ snapshotBytes = 1024 * 1024, snapshotMessages = 2000 }: RelayOptions): SnapshotDuty {
   let [bytes, messages, lastSize] = [0, 0, 0]
-  /** How many quarters of what makes it due have come. */
+  /** The progress towards the next snapshot, in quarters of the interval. */
   const quarters = () =>
     Math.floor(4 * Math.max(bytes / Math.max(snapshotBytes, 2 * lastSize), messages / snapshotMessages))
   return {

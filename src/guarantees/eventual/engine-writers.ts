@@ -1,8 +1,6 @@
 /**
- * Which changes a store writes to a stream at once: its own, and those of peers that do not write to the stream
- * themselves.
- *
- * What comes from a peer that does is left to that peer for a while. Left out: how long (`engine-timing.ts`).
+ * A store immediately publishes its own changes, and those of peers that do not write to the stream. It leaves the
+ * changes of other peers to them for a while (`engine-timing.ts`).
  */
 import { type CausalContext, contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import type { DataClass } from '../../node/node-message'
@@ -14,28 +12,24 @@ import type { AnyCrdt } from '../../types/contract'
 export interface StreamWriters {
   /** A message of this store was read from the stream. */
   readonly add: (store: string) => void
-  /**
-   * Some changes were left to their senders, and did not appear in the stream: nothing is left to anybody until a
-   * message shows that they write.
-   */
+  /** Forgets all writers, after one failed to publish its changes. Each counts again from its next message. */
   readonly clear: () => void
-  /** Whether the stream, which has `held`, lacks a change that no other store is about to write. */
+  /** Returns true if the stream, which has `held`, lacks a change that no other store is about to publish. */
   readonly isDue: (of: DataClass, view: SyncView<AnyCrdt>, held: CausalContext) => boolean
 }
 
-/** What was found in the changes of one life. */
+/** The progress of scanning the change log of one node instance. */
 interface Found {
   readonly session: number
-  /** The number of the first change that was not looked at yet. */
+  /** The number of the first change that was not scanned yet. */
   readonly next: number
-  /** What is to be written at once, unless the stream has it by now. */
+  /** The changes to publish immediately, unless the stream has them by now. */
   readonly due: CausalContext
 }
 
-/** The names of stores that restart under new names are not kept for ever. */
+/** Bounds the memory for stores that restart under new names. */
 const storesMax = 1000
 
-/** No store is known to write. */
 export function streamWriters(): StreamWriters {
   const stores = new Set<string>()
   const found: { [of in DataClass]?: Found } = {}

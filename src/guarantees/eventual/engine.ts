@@ -1,12 +1,9 @@
 /**
- * Eventual and causal data over a stream of an engine, beside the peers or in their place.
+ * Syncs eventual and causal data through the stream of a relay engine, in addition to peers or instead of them.
  *
- * One message is under way at a time, and the next one has all that is here by then and not in the stream. So a message
- * holds whatever its sender had seen, or the stream has that before it: every beginning of the stream is causally
- * closed, whoever wrote it, and it does no harm when a message comes twice. Left out: what is lacking
- * (`engine-stream.ts`), what becomes of what comes (`engine-receive.ts`), who makes snapshots (`engine-timing.ts`),
- * messages larger than the engine takes (`engine-chunks.ts`), other versions of the schema (`engine-layouts.ts`,
- * `engine-codec.ts`), voids and holds (`engine-notices.ts`).
+ * A store has one message in flight, and the next one carries all local changes that the stream lacks. So everything
+ * that a sender had seen is in its message or earlier in the stream. Every prefix of the stream is therefore causally
+ * closed, and duplicates are harmless.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -32,22 +29,23 @@ import { streamWriters } from './engine-writers'
 /** The stream of a store. */
 export interface EngineRelay extends Pick<EngineStream, 'hasDot'> {
   readonly status: () => RelayStatus
-  /** When the last message was sent that has come back: all that the stream had then is here. */
+  /**
+   * Returns the send time of the last message that was read back. The store has all that the stream had at that time.
+   */
   readonly provenAt: () => Now | undefined
-  /** Whether the stream has all that is here, and everything that it had when the store was opened is here. */
+  /** Returns true if the store has caught up with the stream, and the stream has all local changes. */
   readonly isEqual: () => boolean
   /**
    * Starts to follow. Resolves once the stream was read to its end, has a problem, or takes too long.
    * Rejects with code `schema` if it has another type for a field.
    */
   readonly begin: () => Promise<void>
-  /** Looks after each batch whether something is to be sent. */
+  /** Schedules a message if one is needed. Called after each batch of events. */
   readonly look: () => void
-  /** Sends what is left, if that is possible soon, and ends. */
+  /** Tries briefly to send the remaining changes, and closes the engine. */
   readonly end: () => Promise<void>
 }
 
-/** What it needs. */
 export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
   /** `self`: the name of the store. */
   readonly context: TakingParts['context'] & { readonly self: () => string }
@@ -59,22 +57,22 @@ export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
   readonly random: () => number
   readonly limits: Limits
   readonly options: RelayOptions
-  /** How old the proof may be that nothing is missing; undefined when nobody asks for one. */
+  /** The interval of the heartbeats that prove freshness. Undefined without bounded fields. */
   readonly provenMs: number | undefined
-  /** Something that receipts and the status tell is another. */
+  /** Called when receipts or the status may have changed. */
   readonly settled: () => void
   /** Receives a `schema` error that is found after `begin` has settled. */
   readonly onError: (error: unknown) => void
 }
 
-/** How long a message, and how long a snapshot may take. */
+/** The deadlines for a message and for a snapshot. */
 const messageMs = 5_000
 const snapshotMs = 60_000
-/** How long it is waited after a failure, at first, and when the stream holds what is not understood. */
+/** The initial backoff after a failure. */
 const failureMs = 50
-/** How long messages are taken in before the event loop has a turn. */
+/** Reading yields to the event loop after this time. */
 const sliceMs = 8
-/** How long a store that is closed waits for what it has not sent yet. */
+/** How long a closing store waits for its unsent changes. */
 const lastMs = 3_000
 /** How long `open` waits for the types of the stream. */
 const checkMs = 1_000
@@ -92,7 +90,7 @@ function schemaError(label: string, what: string): InvariantError {
 export function engineRelay(parts: EngineRelayParts): EngineRelay {
   const { engine, plan, clock, random, limits, options, context, settled } = parts
   const stream = engineName(parts.store, 'stream')
-  /** Tells own messages from others; the name of the store follows. */
+  /** The sender prefix of this store's messages. The store's name follows it. */
   const self = `${random()}-${random()} `
   const writers = streamWriters()
   const held = engineStream(plan, of => context.state()[of].sync, writers)
@@ -110,23 +108,23 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   let status: RelayStatus = { label: engine.label, isConnected: false, isCaughtUp: false, problem: undefined }
   let [isEnding, isSending, isOver, isToldOfSnapshot, isLastOwn] = [false, false, false, true, false]
   let [sent, readBack, gaps] = [0, 0, 0]
-  /** The first message since the stream is followed: an earlier one may be in the snapshot, and not come back. */
+  /** The first message sent since subscribing. An earlier one may be in the snapshot, and never be read back. */
   let firstSince = 1
   let unfollow = () => {}
   let upTo: EnginePosition | undefined
   let sliceEndMs = 0
-  /** When the message was sent that is under way, or was last. */
+  /** The send time of the latest message. */
   let sentAt = clockNow()
-  /** What that message says, so that it need not be decoded when it is read back. */
+  /** The content of that message, which saves decoding it when it is read back. */
   let own: { readonly number: number; readonly read: () => ReturnType<typeof read> } | undefined
   let provenAt: Now | undefined
-  /** The last message that was preceded by the own layout. */
+  /** The last message that was preceded by this schema's layout (its field names and types). */
   let describedAt = 0
   /**
    * Set while content is not read, since it may depend on something unreadable. Layouts still are: one may explain it.
    */
   let blocked: InvariantError | DecodeError | undefined
-  /** What the status says about it, once the end of the stream was reached. */
+  /** The status text for `blocked`, set once the end of the stream is reached. */
   let blockedProblem: string | undefined
   let checking: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined
 
@@ -155,7 +153,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   /** Loads the snapshot, if there is one, and follows what comes after it. */
   async function join(): Promise<void> {
     unfollow()
-    // What is not read yet would be sent a second time.
+    // Otherwise changes in the unread part of the stream would be published again.
     if (status.isCaughtUp) become({ isCaughtUp: false })
     for (let failures = 1; !isOver; failures++) {
       const loaded = await engine.loadSnapshot(stream, { deadlineMs: snapshotMs })
@@ -176,8 +174,8 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   }
 
   /**
-   * What comes next was dropped, so a snapshot has it. Or the engine has lost it, and what is lacking then is sent
-   * again.
+   * The next messages were compacted into a snapshot, or the engine lost them. Reloads, and resends whatever is
+   * missing.
    */
   const gap = () => {
     gaps++
@@ -293,7 +291,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     }
     if (isOwn) {
       if (part.number === sent) provenAt = sentAt
-      // What was sent first has come back: all that was there before it was read.
+      // The first sent message was read back, so everything before it has been read.
       if (!status.isCaughtUp && part.number >= firstSince) {
         blockedProblem = undefined
         // Claims the types at once. If this is lost, the first message with content repeats it.
@@ -303,7 +301,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     }
     const { content, hasSnapshot } = isOwn && own?.number === part.number ? own.read() : read(whole)
     if (!isOwn && !isEnding) takeIn(content)
-    // Own ones, too: a snapshot up to here has them, though their answer may still be on its way.
+    // This includes the store's own messages. A snapshot up to here must have them, even before `publish` resolves.
     held.holds(content)
     if (hasSnapshot) duty.saved(undefined)
   }
@@ -329,12 +327,12 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     void send()
   }
 
-  /** Sends what the stream lacks, again and again, until it has it. */
+  /** Publishes the changes that the stream lacks, and retries until it succeeds. */
   async function send(): Promise<void> {
     if (isSending) return
     isSending = true
     for (let failures = 1; !isOver; failures++) {
-      // Before all is read, nobody can say what is lacking: a message without content finds the end.
+      // The missing changes are unknown until the stream is read. An empty message marks its end.
       const { content, versions } = status.isCaughtUp ? held.lacking() : { content: nothing, versions: nothing }
       const count = countOf(content)
       gathering.sent(count)
@@ -350,7 +348,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       if (problem === undefined) {
         if (layout.length > 0 && isKnown()) describedAt = sent
         if (isTelling) isToldOfSnapshot = true
-        // After a gap it may be lost in spite of the answer; else it is read once more.
+        // After a gap, even an acknowledged message may be lost. If it is not, it will be read again.
         if (isKnown()) {
           noticed?.()
           held.holds(versions)
@@ -366,14 +364,14 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     look()
   }
 
-  /** Whether a message is in the stream; else why that is not known. */
+  /** Resolves to undefined once the message is in the stream, or else to the reason why that is uncertain. */
   async function publish(number: number, before: readonly Uint8Array[], body: Uint8Array): Promise<string | undefined> {
     const messages = cut(`${self}${context.self()}`, number, body, engine.messageBytesMax)
     for (const each of [...before, ...messages]) {
       const outcome = await engine.publish(stream, each, { deadlineMs: messageMs })
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason
     }
-    // Parts that are too far from each other are given up by all, also here.
+    // All readers drop a message whose parts are too far apart, so only reading it back confirms it.
     const endMs = clock.monotonicMs() + snapshotMs
     while (messages.length > 1 && readBack < number && number >= firstSince && !isOver) {
       if (clock.monotonicMs() > endMs) return 'A large message did not appear in the stream in time.'
@@ -391,7 +389,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     else gathering.begin(behind)
   }
 
-  /** Sends something, be it nothing, often enough. */
+  /** Sends heartbeats. Reading one back proves how fresh the data is. */
   function prove(everyMs: number): void {
     const again = () => {
       if (isOver) return
@@ -401,7 +399,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     clock.after(everyMs, again, false)
   }
 
-  /** What is of a newer format, or too large, ends the following: what comes later may rest on it. */
+  /** Stops reading at a message that is too large or has a newer format, because later messages may depend on it. */
   async function attempt(work: () => Promise<void>): Promise<void> {
     try {
       await work()

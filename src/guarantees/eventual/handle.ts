@@ -115,7 +115,7 @@ export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new Weak
 
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
-/** Returns what makes the handle of an eventual or causal datum in each store that has it. */
+/** Returns a handle factory that all stores with this field share. */
 function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreContext) => LocalHandle<T> {
   const { label: name, of, datum } = place
   return madeWhenRead<StoreContext, LocalHandle<T>>(
@@ -169,7 +169,7 @@ const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) =
   }
 }
 
-/** Changes a datum. */
+/** Creates the `change` method of a field. */
 export function localChange<T extends AnyCrdt>(
   context: StoreContext,
   { label: name, of }: LocalField,
@@ -183,7 +183,7 @@ export function localChange<T extends AnyCrdt>(
   }
 }
 
-/** Reads what a datum shows now. */
+/** Returns a function that reads the current value of a field. */
 export function localReader<T extends AnyCrdt>(context: StoreContext, place: LocalField): () => Value<T> {
   return () => shownIn(context, place)
 }

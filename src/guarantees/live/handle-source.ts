@@ -1,8 +1,6 @@
 /**
- * Where a subscriber learns that strong or quorum data may have changed: from the members, or from an engine.
- *
- * Silence proves nothing, so a source that has been quiet is asked. If it does not answer, the value is stale within
- * ten seconds.
+ * Members or an engine send a notice when the data may have changed. Silence proves nothing, so a quiet source is
+ * pinged. If it does not answer, the value becomes stale within ten seconds.
  */
 
 import { votersOf } from '../../node/members'

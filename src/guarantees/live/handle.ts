@@ -1,8 +1,4 @@
-/**
- * The live value of a strong or quorum field: it is read again after each sign that it may be outdated.
- *
- * `handle-source.ts` detects those signs.
- */
+/** The live value of a strong or quorum field. It is read again after each sign that it may be outdated. */
 
 import { failed, type Outcome } from '../../core/base/outcome'
 import type { StoreContext } from '../../store/context'

@@ -1,9 +1,9 @@
 /**
- * Tells subscribers that strong or quorum data may have changed. They then read it again: a member knows what it has
- * stored, but not what is agreed on.
+ * Notifies subscribers that strong or quorum data may have changed. They then read it again, because a member knows
+ * only what it has stored, not what a quorum has agreed on.
  *
- * A subscriber watches a key at all members that it reaches. A member that is watched by a client watches the other
- * members, and passes their notices on. Every finished write is stored by a member of each read quorum, so a subscriber
+ * A subscriber watches a key at all members that it reaches. A member that a client watches also watches the other
+ * members, and forwards their notices. Every read quorum has a member that stored each finished write, so a subscriber
  * whose reads succeed misses none.
  */
 
@@ -35,7 +35,7 @@ export interface LiveRequest {
   readonly field: string
 }
 
-/** What a node knows about a key that it or a peer watches. */
+/** The state of a key that this node or a peer watches. */
 export interface Watch {
   /** The fields under this key that have subscribers here. */
   readonly fields: readonly string[]
@@ -47,7 +47,6 @@ export interface Watch {
   readonly notices: number
 }
 
-/** What the part adds to the state of a node. */
 export interface WithLive extends WithLastValues {
   live: ReadonlyMap<string, Watch>
 }

@@ -1,11 +1,9 @@
 /**
- * The tokens of sessions on a node: which changes stand for all that is here, and whether all is here that a token
- * stands for.
+ * Creates session tokens from the state of a node, and checks whether the node has the changes of a token.
  *
- * Nobody has a causal change without everything that its author had seen. So the last change that was made here stands
- * for all that was here then, and beside it a token names only writers of whom something came since. That holds
- * whatever disks forget, whoever is a member, and however often nodes start anew: it is said of changes, not of nodes.
- * Left out: waiting (`guarantees/session/handle.ts`).
+ * A replica with a causal change also has everything that its author had seen. So the last local change implies all
+ * earlier ones, and a token adds only the writers whose changes arrived after it. Tokens name changes instead of nodes,
+ * so they survive restarts, lost disks and changes of members.
  */
 
 import { prefixOf, versionOf } from '../../clocks/causal-context'
@@ -16,7 +14,7 @@ import type { NodeState } from '../../node/node-state'
 import { shownOf } from '../../node/outbox/context'
 import { type SessionToken, tokenOf, writersMissing } from '../../schema/fields/session-token'
 
-/** Changes that stand for all causal data that are here. */
+/** Returns a few changes that imply all causal changes of this node. */
 function frontier(state: NodeState): VersionVector {
   const { id, seen } = shownOf(state, 'causal')
   const news = mapDifferentReplicas(versionOf(seen), versionOf(state.past), (counter, before = 0) => {
@@ -26,22 +24,21 @@ function frontier(state: NodeState): VersionVector {
   return own === 0 ? news : setOf(news, id, own)
 }
 
-/** The token of who has seen all that is here. O(w) for w writers. */
+/** Returns a token that covers all causal changes of this node. O(w) for w writers. */
 export function tokenIn(state: NodeState): SessionToken {
   return tokenOf(frontier(state))
 }
 
-/** How many writers a token names of whom something is missing here; 0 when a session may read and write. */
+/** Counts the token's writers with missing changes. At 0, the session may read and write. */
 export function missingIn(state: NodeState, token: SessionToken): number {
   return writersMissing(token, shownOf(state, 'causal').seen)
 }
 
 /**
- * Whether a member should make a change that edits nothing before it makes a token, which would name too many writers.
+ * Returns true if a member should shorten its token with an empty change, which implies all earlier ones.
  *
- * Such a change is news to other members, which may need one in their turn. So they are counted on top: what they do
- * for each other never is a reason for more. Who is no member makes none, since others may not take its changes; its
- * tokens may be long.
+ * That change lengthens the tokens of the other members. The threshold therefore includes the member count, so that
+ * members never trigger each other. Other nodes may lack write permission, so they keep long tokens.
  */
 export function isTokenLong(state: NodeState, writersMax = 10): boolean {
   const voters = votersOf(state.members)

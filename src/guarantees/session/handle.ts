@@ -1,7 +1,7 @@
 /**
  * The handle of a session field. If changes of a token are missing, reads wait and writes throw.
  *
- * See `token.ts` for the format of a token, and `frontier.ts` for the changes that it names.
+ * See `schema/fields/session-token.ts` for the format of a token, and `frontier.ts` for the changes that it names.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -77,7 +77,6 @@ export interface SessionHandle<T extends AnyCrdt> {
   readonly change: (recipe: (edit: Edit<T>) => unknown, options?: { readonly token?: SessionToken }) => SessionReceipt
 }
 
-/** What `open` loads for such fields. */
 export const runtime: Runtime = { handle: sessionHandle }
 
 function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalField): SessionHandle<T> {
@@ -89,7 +88,7 @@ function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalFie
       checkDeadline(deadline)
       const here = await arrived(context, token, { deadline, signal })
       if (here.kind !== 'ok') return here
-      // Made before the value is read: both are of one moment.
+      // The token and the value must come from the same state, so nothing is awaited between them.
       const next = tokenNow(context)
       return ok({ value: read(), token: next })
     },
@@ -104,19 +103,19 @@ function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalFie
   }
 }
 
-/** Whoever makes a token up can have a read wait for what never comes. */
+/** A forged token makes a read wait for changes that never arrive, so these waits have their own limit. */
 const sessionReads: Bound = { what: 'session reads', most: 10_000 }
 
-/** Waits until all is here that a token has seen. */
+/** Waits until this replica has all changes that a token covers. */
 async function arrived(
   context: StoreContext,
   token: SessionToken | undefined,
   options: Pick<Parameters<StoreContext['waiters']['wait']>[0], 'deadline' | 'signal'>,
 ): Promise<Outcome<undefined>> {
   if (token === undefined) return ok(undefined)
-  // Text that is no token is refused now.
+  // Throws immediately for an invalid token.
   missingIn(context.state(), token)
-  // To look at a token costs its length, and many may wait.
+  // Checking a token is O(length) and many reads may wait, so it is checked only after new changes.
   let known: CausalContext | undefined
   const isHere = (): boolean => {
     const { seen } = shownOf(context.state(), 'causal')
@@ -136,7 +135,6 @@ function textOf(missing: number): string {
   return `This replica lacks changes of ${missing} ${missing === 1 ? 'writer' : 'writers'} that the session has seen.`
 }
 
-/** The token of all that is here now. */
 function tokenNow(context: StoreContext): SessionToken {
   if (isTokenLong(context.state())) context.take({ kind: 'attest', of: 'causal' })
   return tokenIn(context.state())

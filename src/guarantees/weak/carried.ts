@@ -1,9 +1,7 @@
 /**
- * Weak fields that the own schema lacks. They are kept and forwarded like declared ones, and forgotten with their last
- * slot.
- *
- * A message to a peer that lacks a field includes the field's timing. In the state, carried fields follow the declared
- * ones.
+ * A carried field is a weak field that only peers declare. It is kept and forwarded like a declared one, and dropped
+ * with its last slot. Messages include a field's timing for peers that lack it. Carried fields follow the declared ones
+ * in the state.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
@@ -22,7 +20,7 @@ const expireMsMax = 3_600_000
  */
 const assumed = { expireMs: 60_000, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }
 
-/** Returns how long a mere repetition may wait, so that it is forwarded together with others. */
+/** Returns how long a heartbeat may be delayed, so that several are forwarded in one message. */
 export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 12) }: WeakTimes): number {
   return repeatDelayMs
 }
@@ -50,7 +48,7 @@ export function withCarried(state: WeakState, name: string, sent: FieldTiming | 
       ? weakWith(state, { fields: [...fields, field], data: [...data, emptyDatum()] })
       : undefined
   const next = weakWith(state, { fields: fields.map(other => (other === known ? field : other)) })
-  // A slot's age follows from its end and the expiry, and must not change.
+  // A slot's age is derived from `untilMs` and `expireMs`, and must not change with the timing.
   const ms = known.expireMs - field.expireMs
   return ms === 0 ? next : datumWith(next, at, datumOlderBy(data[at] as WeakDatum, ms))
 }
@@ -72,7 +70,7 @@ const weakNamesOf = /* @__PURE__ */ memoByIdentity(
     new Set(description.fields.flatMap(([name, , home]) => (home.startsWith('weak/') ? [name] : []))),
 )
 
-/** Returns the timings that a peer needs for some news. A peer that has announced no schema could not read them. */
+/** Returns the timings of the updated fields that a peer lacks. A peer that announced no schema could not read them. */
 export function timingsFor(context: WeakContext, peer: string, news: readonly WeakNews[]): readonly FieldTiming[] {
   const version = versionOfPeer(context, peer)
   if (version === undefined) return []

@@ -1,8 +1,8 @@
 /**
- * The messages of weak data, and their bytes. Slots are also encoded alone, for caches.
+ * The messages of weak data, and their encoding. A slot is one writer's latest value in one field. Caches store slots
+ * alone.
  *
- * A message belongs to one start of its sender and one of its receiver; any other is dropped. Of reordered ones the
- * latest counts.
+ * A message is dropped if its sender or receiver has restarted since, or if a later message has overtaken it.
  */
 
 import { stampMax } from '../../clocks/hlc'
@@ -17,17 +17,16 @@ import type { SyncSession } from '../../node/sync/sync-message'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readFlag, readText, writeText } from '../../node/wire/blobs'
 
-/** How many bytes what one writer says under a datum may take: it is sent again and again, to everybody. */
+/** The maximum size of a value. It is small, because values are resent periodically to all peers. */
 export const contentBytesMax = 4096
 
-/** How many bytes a content takes. */
 export function contentBytes(content: Json): number {
   const writer = byteWriter()
   writer.value(content)
   return writer.done().length
 }
 
-/** The bytes of what is told. Of one list they are made once, however many get it. */
+/** Memoized, so a list that goes to many peers is encoded once. */
 export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE__ */ memoByIdentity(
   (news: readonly WeakNews[]) => {
     const head = byteWriter()
@@ -43,7 +42,7 @@ export const encodeNews: (news: readonly WeakNews[]) => Uint8Array = /* @__PURE_
   },
 )
 
-/** Throws `DecodeError` for what `encodeNews` does not write, or what is beyond the limits. */
+/** Throws `DecodeError` for invalid bytes, and for data beyond the limits. */
 export function decodeNews(bytes: Uint8Array, limits: Limits = {}): readonly WeakNews[] {
   const head = byteReader(bytes, 0, bytes.length, limits)
   const news = head.list((): WeakNews => ({ datum: readText({ head }), slots: head.list(() => readSlot(head)) }))
@@ -92,7 +91,6 @@ function readTiming(from: BlobReader): FieldTiming {
   return { name, expireMs, gatherMs, repeatDelayMs, isRepeated: readFlag(from) }
 }
 
-/** The codec of the part. */
 export const weakCodec: MessageCodec<WeakMessage> = {
   write: writeWeak,
   read: readWeak,
@@ -107,44 +105,43 @@ export const weakCodec: MessageCodec<WeakMessage> = {
   },
 }
 
-/** What one writer said last under one datum. */
+/** A slot as it is sent. */
 export interface SaidSlot {
   /** The name of a store. */
   readonly writer: string
-  /** When it was said, by a hybrid clock: of one writer the latest counts, and in a register of all. */
+  /** The hybrid logical time of the write. The latest wins per writer, and in a register across all writers. */
   readonly stamp: number
-  /** Begins anywhere, and is one larger each time the writer repeats it. */
+  /** A heartbeat counter. It starts at a random number, and grows each time the writer resends the value. */
   readonly beat: number
-  /** How long ago the writer said or repeated it, time on the way not counted. */
+  /** The time since the writer last sent the value, without network delays. */
   readonly ageMs: number
   /** Undefined when the writer has left, or when it has expired. */
   readonly content: Json | undefined
 }
 
-/** What is told of one datum. */
+/** The updated slots of one field. */
 export interface WeakNews {
   readonly datum: string
   readonly slots: readonly SaidSlot[]
 }
 
-/** All that a node tells a peer of weak data at one time. */
 export interface WeakMessage {
   readonly to: 'weak'
-  /** The lives of the sender and of the receiver. */
+  /** The instance ids of the sender and the receiver. They change with each restart. */
   readonly session: SyncSession
   readonly by: SyncSession
-  /** Larger than that of any message before in this life. */
+  /** A sequence number, which grows with each message of the sender's instance. */
   readonly number: number
-  /** Writers that the sender hears itself: it need not be told what they say. */
+  /** Writers that the sender is directly connected to. The receiver can stop forwarding their values. */
   readonly spare: readonly string[]
-  /** Writers that it hears itself no longer. */
+  /** Writers that the sender has lost. The receiver must forward their values again. */
   readonly need: readonly string[]
   readonly news: readonly WeakNews[]
   /** For the fields in `news` that the receiver's schema lacks. */
   readonly timings?: readonly FieldTiming[]
 }
 
-/** What a node must know to forward a field. */
+/** The settings that a node needs to forward a field that it does not declare. */
 export interface FieldTiming {
   readonly name: string
   readonly expireMs: number
@@ -153,11 +150,11 @@ export interface FieldTiming {
   readonly isRepeated: boolean
 }
 
-/** What is asked for of weak data. Answered in the same step. */
+/** Each request is answered in the same step. */
 export type WeakRequest =
-  /** Says something in the node's name; undefined takes it back. */
+  /** Sets this node's value. Undefined removes it. */
   | { readonly kind: 'say'; readonly datum: string; readonly content: Json | undefined }
-  /** Takes in what was kept elsewhere, as if a peer had told it. */
+  /** Merges slots from a cache or from the previous node instance. */
   | { readonly kind: 'hear'; readonly news: readonly WeakNews[] }
-  /** Takes back all that lasts as long as the node, and says so at once. */
+  /** Removes all values that this node keeps alive, and notifies its peers immediately. */
   | { readonly kind: 'quit' }

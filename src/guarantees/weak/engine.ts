@@ -1,11 +1,9 @@
 /**
- * Weak data over a cache, beside the peers or in their place: one value for each datum, in which every store has its
- * slot.
+ * Syncs weak data through a cache, in addition to peers or instead of them. Each field is one cache entry, with a slot
+ * for each store's value. An update may be lost, and the next one repairs that.
  *
- * Best effort, as weak data are: an update may be lost, and the next one says it again.
- *
- * No clocks are compared. A reader notes the age of each slot by its own clock, and the next writer stores the ages as
- * they are by then.
+ * Clocks are never compared. A reader tracks the age of each slot by its own clock, and the next writer stores the
+ * updated ages.
  */
 
 import { InvariantError } from '../../core/base/error'
@@ -23,16 +21,14 @@ import { liveNews } from './send'
 import type { WeakDatum, WeakSlot, WeakTimes, WithWeak } from './state'
 import { isLater } from './state'
 
-/** Weak data in a cache. */
 export interface EngineWeak {
   readonly begin: () => void
-  /** Looks after each batch whether this store says something new. */
+  /** Writes this store's changed values. Called after each batch of events. */
   readonly look: () => void
-  /** Takes back what goes with the store, and ends. */
+  /** Writes this store's final slots, which remove its presence, and closes the engine. */
   readonly end: () => Promise<void>
 }
 
-/** What they need. */
 export interface EngineWeakParts {
   readonly engine: CacheEngine
   readonly store: string
@@ -42,25 +38,21 @@ export interface EngineWeakParts {
   readonly changeFilter: ChangeFilter | undefined
 }
 
-/** How long the cache may take; it is only the next update that waits for it. */
+/** Only the next update waits for a cache call. */
 const deadline = { deadlineMs: 1_000 }
-/**
- * How often it is looked at where it does not tell by itself: ten times before something expires, within these bounds.
- */
+/** A cache without notifications is polled ten times per expiry period, within these bounds. */
 const lookMs = { least: 50, most: 1_000 }
 
 interface Datum extends WeakTimes {
   readonly at: number
   readonly key: string
   readonly slots: EngineSlots
-  /** What this store has said when it was looked last. */
+  /** This store's slot at the last check. */
   said: WeakSlot | undefined
   isWriting: boolean
-  /** When it was written last. */
   writtenMs: number
 }
 
-/** Keeps weak data in a cache, too. */
 export function engineWeak({ engine, store, plan, clock, context, changeFilter }: EngineWeakParts): EngineWeak {
   const data = fieldsWith(plan, 'weak').map(({ name, at, datum }): Datum => {
     const place = { ...datum, name, at }
@@ -82,7 +74,7 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
     try {
       context.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots: news }] })
     } catch (error) {
-      // A store that is being closed may still have something to send, and hears no more.
+      // A closing store may still write to the cache, but accepts no more values.
       if (!(error instanceof InvariantError) || error.code !== 'closed') throw error
     }
   }
@@ -110,7 +102,7 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
     return liveNews(state, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
   }
 
-  /** Says what is new, at most once in the time for which changes gather. */
+  /** Writes this store's slot if it has changed, at most once per `gatherMs`. */
   function say(datum: Datum): void {
     const said = ownSlot(datum)
     if (isOver || said === datum.said || datum.isWriting) return
@@ -119,7 +111,7 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
     datum.isWriting = true
     const due = async () => {
       if (isOver) return
-      // What was said since is in it, too.
+      // The write includes the changes made during the wait.
       datum.said = ownSlot(datum)
       await write(datum)
       say(datum)
@@ -132,7 +124,7 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
     const everyMs = Math.min(Math.max(datum.expireMs / 10, lookMs.least), lookMs.most)
     const end = await engine.listen?.([datum.key], (_, value) => hear(datum, value))
     if (end !== undefined) ends.push(end)
-    // Who is told is not told of what was there before, nor of what was lost on the way.
+    // Notifications miss earlier values and may be lost, so even a listening store polls.
     while (!isOver) {
       hear(datum, await engine.get(datum.key, deadline))
       const ms = end === undefined ? everyMs : Math.max(everyMs, datum.expireMs / 3)
@@ -156,20 +148,19 @@ export function engineWeak({ engine, store, plan, clock, context, changeFilter }
   }
 }
 
-/** The slots of one datum. */
+/** Reads and writes the cache entry of one field. */
 interface EngineSlots {
-  /** What a value says now; nothing of what is no value of this datum. */
+  /** Returns the slots with their current ages. An invalid entry has none. */
   readonly read: (value: Uint8Array | undefined, nowMs: number) => readonly SaidSlot[]
   /**
-   * The next value: what was there with what this store says, without what is too old, the youngest when there is not
-   * room for all.
+   * Merges this store's slots into an entry, and drops expired ones. If the entry is too large, the newest slots stay.
    */
   readonly write: (before: Uint8Array | undefined, own: readonly SaidSlot[], nowMs: number) => Uint8Array
 }
 
 /** @param expireMs how long a slot is shown; it is kept twice as long, so that late copies are known to be old. */
 function engineSlots(datum: string, expireMs: number, valueBytesMax: number): EngineSlots {
-  /** When each slot was said at the latest, by our clock. */
+  /** The latest possible write time of each slot, by the local clock. */
   const born = new Map<string, SaidSlot & { readonly bornMs: number }>()
 
   function aged(slot: SaidSlot, nowMs: number): SaidSlot {
@@ -188,7 +179,7 @@ function engineSlots(datum: string, expireMs: number, valueBytesMax: number): En
       const slots = decodeNews(value).flatMap(news => (news.datum === datum ? news.slots : []))
       return slots.map(slot => aged(slot, nowMs)).filter(({ ageMs }) => ageMs < 2 * expireMs)
     } catch {
-      // Whatever it is, the next update replaces it.
+      // The next update replaces the invalid entry.
       return []
     }
   }

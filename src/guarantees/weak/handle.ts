@@ -108,7 +108,6 @@ const applied: Applied = /* @__PURE__ */ Object.freeze({ level: 'applied' })
 
 type WeakField = Field<Weak<WeakType>>
 
-/** What `open` loads for such fields. */
 export const runtime: Runtime<Weak<WeakType>> = {
   part: (fields, { changeFilter }) =>
     weakPart(
@@ -121,7 +120,8 @@ export const runtime: Runtime<Weak<WeakType>> = {
 function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField): WeakHandle<T> {
   const read = reader(context, place) as () => WeakHandle<T>['value']
   const watched = context.watchers.watch(read)
-  // Otherwise others would see it until it expires, and this store would repeat it in vain.
+  // Removes the value when the write permission is lost. Otherwise peers would show it until it expires, and this store
+  // would keep resending it.
   const withdrawIfDenied = once(() =>
     context.watchers
       .watch(() => context.rights.problemOf(place.label))
@@ -154,7 +154,7 @@ function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField)
   }
 }
 
-/** Throws if a rule forbids what this store wants to show. */
+/** Throws if a content rule forbids the new value. */
 function preview(context: StoreContext, { label, at, type }: WeakField, content: Json): void {
   const shown = (value: Json | undefined): unknown =>
     value === undefined || type.lens?.values === undefined ? value : type.lens.values.to(value)
@@ -166,7 +166,7 @@ function preview(context: StoreContext, { label, at, type }: WeakField, content:
   )
 }
 
-/** What a recipe says last; undefined when it says nothing. */
+/** Runs a recipe, and returns its last edit, or undefined if it made none. */
 function saidBy(
   recipe: (edit: WeakEdit<Said<WeakType>>) => unknown,
   back = (value: unknown) => value,
@@ -199,7 +199,7 @@ function checked(value: Json): Json {
   return content
 }
 
-/** Reads the value; the same reference until another is shown. */
+/** Returns a function that reads the value. The result keeps its identity until the value changes. */
 function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
   const initial = type.tag === 'presence' ? undefined : type.view(type.bottom as never)
   let known: WeakDatum['slots'] | undefined

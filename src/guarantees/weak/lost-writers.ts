@@ -1,10 +1,8 @@
 /**
- * Writers whose connection ended without a goodbye: a tab that crashed, a worker that was terminated, a network that
- * dropped.
+ * Handles writers that disconnect without removing their values, such as a crashed tab or a dropped network.
  *
- * They have a few seconds to say again what they said, in which nothing changes for others. After that it is taken back
- * in their name. Left out: writers that were never connected here. What they said expires, or the peer that lost them
- * takes it back.
+ * A writer has a grace period to resend its values, during which they stay visible. After it, this node removes them on
+ * the writer's behalf. Values of indirectly connected writers expire, or are removed by the peer that lost them.
  */
 
 import { champEach, champGet, champSet } from '../../core/collections/champ'
@@ -12,22 +10,22 @@ import { sendBy } from './send'
 import type { WeakContext } from './state'
 import { datumWith, never, slotWith, type WeakDatum, type WeakSlot, weakWith } from './state'
 
-/**
- * How long a writer may take to reconnect: a client tries again after a quarter of a second, then after half a second,
- * one, two.
- */
+/** The grace period. It covers a client's reconnection attempts after 0.25, 0.5, 1 and 2 seconds. */
 export const reconnectMs = 5000
-/** A writer that is still there finds its own beat overtaken by so much, and says its content again. */
+/**
+ * A removal advances the writer's heartbeat counter by this much. A writer that is still alive notices, and
+ * republishes.
+ */
 const overtakeBeats = 0x100000
-/** A repetition that is ahead by so much is passed on at once: somebody waits for it. */
+/** A heartbeat that jumps by this much is forwarded immediately, because a peer's grace period is running. */
 export const urgentBeats = 0x400
 
-/** The connection to a writer has ended, or begins anew. One that said goodbye has nothing left to take back. */
+/** Starts the grace period of a writer that has disconnected or restarted. */
 export function loseWriter(context: WeakContext, writer: string): void {
   const lostMs = context.moment.monotonicMs + reconnectMs
   context.weak.fields.forEach(({ isRepeated }, at) => {
     const slot = slotOf(context, at, writer)
-    // What lasts as long as its writer is there, and was heard from the writer itself.
+    // Applies only to values that heartbeats keep alive, and that came directly from their writer.
     if (!isRepeated || slot?.content === undefined || slot.from !== writer || slot.lostMs !== undefined) return
     keep(context, at, writer, { ...slot, lostMs })
     context.weak = weakWith(context.weak, { lostMs: Math.min(context.weak.lostMs, lostMs) })
@@ -35,8 +33,8 @@ export function loseWriter(context: WeakContext, writer: string): void {
 }
 
 /**
- * A writer says itself what is known here: it is there, and is missed here when its connection ends, whoever passed it
- * on before.
+ * Records that a writer has confirmed a known value directly. That ends its grace period, and ties the value to its
+ * connection.
  */
 export function hearItself(
   context: WeakContext,
@@ -47,7 +45,7 @@ export function hearItself(
   keep(context, at, writer, { stamp, beat, content, untilMs, from: writer })
 }
 
-/** The connection to a peer has ended, which misses this node now. */
+/** Records a disconnected peer, which has now started a grace period for this node. */
 export function missedBy(context: WeakContext, peer: string): void {
   const { data, missing, missingMs } = context.weak
   if (data.every(({ repeatMs }) => repeatMs === never)) return
@@ -55,7 +53,7 @@ export function missedBy(context: WeakContext, peer: string): void {
   context.weak = weakWith(context.weak, { missing: new Set([...missing, peer]), missingMs: dueMs })
 }
 
-/** A peer is connected again, and is told what this node says. */
+/** Records that the peer has reconnected, and so receives this node's values directly. */
 export function foundBy(context: WeakContext, peer: string): void {
   const { missing } = context.weak
   if (!missing.has(peer)) return
@@ -64,8 +62,8 @@ export function foundBy(context: WeakContext, peer: string): void {
 }
 
 /**
- * Says again what lasts, so that peers that still miss this node hear by another way that it is there. That others
- * still show it would prove nothing: two peers that have both lost a writer may tell each other of it.
+ * Sends an urgent heartbeat, which reaches disconnected peers through other nodes. A mere copy of the old value would
+ * prove nothing, because two peers that both lost the writer could echo it to each other.
  */
 export function showItself(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
@@ -79,7 +77,7 @@ export function showItself(context: WeakContext): void {
   })
 }
 
-/** Takes back what lost writers have not said again in time. */
+/** Removes the values of writers whose grace period has ended. */
 export function giveUpLost(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
   if (nowMs < context.weak.lostMs) return
@@ -90,7 +88,7 @@ export function giveUpLost(context: WeakContext): void {
         firstMs = Math.min(firstMs, lostMs)
         return
       }
-      // A hostile writer has said the largest number there is: then it is gone here, and expires elsewhere.
+      // If a hostile writer used the largest counter, its value is removed only here, and expires elsewhere.
       const overtaking = Math.min(beat + overtakeBeats, Number.MAX_SAFE_INTEGER)
       const gone = { stamp, beat: overtaking, content: undefined, untilMs, from: context.self }
       context.weak = slotWith(context.weak, at, expireMs, writer, gone)
@@ -100,7 +98,7 @@ export function giveUpLost(context: WeakContext): void {
   context.weak = weakWith(context.weak, { lostMs: firstMs })
 }
 
-/** Changes what is known of a slot, of which nobody is to be told. */
+/** Updates a slot without sending it to peers. */
 function keep(context: WeakContext, at: number, writer: string, slot: WeakSlot): void {
   const { slots } = context.weak.data[at] as WeakDatum
   context.weak = datumWith(context.weak, at, { slots: champSet(slots, writer, slot) })

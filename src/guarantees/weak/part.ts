@@ -1,8 +1,8 @@
 /**
- * Weak data of a node: a slot for each writer's name and datum, told to whoever is there, forgotten when it is not
- * heard again.
+ * The node part for weak data. Each writer has one slot per field, which is sent to all peers and expires unless
+ * renewed.
  *
- * Best effort: no dots, no disk, no acknowledgement. Left out: what is shown of the slots (`state.ts`).
+ * Delivery is best effort: nothing is stored or acknowledged.
  */
 
 import type { OperationId } from '../../core/base/operation-id'
@@ -23,10 +23,9 @@ import { liveNews, sendNews, wake, write } from './send'
 import type { WeakContext, WeakTimes, WithWeak } from './state'
 import { datumOlderBy, emptyWeak, never, peerWith, saidBy, type WeakDatum, weakWith, withoutOld } from './state'
 
-/** By how much the wall clock must get ahead of the monotonic one, from one step to the next, to tell of sleep. */
+/** If the wall clock gains this much on the monotonic clock between two steps, the machine has slept. */
 const sleepMsMin = 1000
 
-/** Makes the part for these fields. */
 export function weakPart(
   data: readonly WeakTimes[],
   changeFilter: ChangeFilter = () => undefined,
@@ -49,7 +48,7 @@ export function weakPart(
     },
     disconnected: lose,
     handOver(state, nowMs) {
-      // Peers send the carried fields again.
+      // Peers resend the fields that this schema does not declare.
       const news = liveNews(state, nowMs, datum => data.some(({ name }) => name === datum))
       return news.length === 0 ? [] : [{ kind: 'hear', news }]
     },
@@ -66,7 +65,6 @@ function isIdle({ weak }: WeakContext): boolean {
   return weak.fields.length === 0 && weak.peers.size === 0
 }
 
-/** The application says something, takes it back, or brings what was kept elsewhere. */
 function requestWeak(
   context: WeakContext,
   changeFilter: ChangeFilter,
@@ -86,7 +84,7 @@ function requestWeak(
     fields.forEach(({ isRepeated }, at) => {
       if (isRepeated && isShown(context, at)) say(context, at, undefined)
     })
-    // There may be no later.
+    // The page may close before any timer fires.
     sendNews(context)
   }
   wake(context)
@@ -97,13 +95,13 @@ function isShown({ weak, self }: WeakContext, at: number): boolean {
   return champGet((weak.data[at] as WeakDatum).slots, self)?.content !== undefined
 }
 
-/** A peer was heard: one that is new, or has begun a new life, is told all that is live. */
+/** Sends all live slots to a peer that is new or has restarted. */
 function meet(context: WeakContext, name: string): void {
   const life = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
   if (life === undefined || champGet(context.weak.peers, name)?.life === life) return
   const peer = { life, heard: 0, spared: new Set<string>(), told: new Set<string>() }
   context.weak = peerWith(context.weak, name, peer)
-  // A new life says nothing of what the one before has said.
+  // A restarted peer does not renew or remove the values of its previous instance.
   loseWriter(context, name)
   foundBy(context, name)
   const news = liveNews(context, context.moment.monotonicMs)
@@ -111,7 +109,7 @@ function meet(context: WeakContext, name: string): void {
   wake(context)
 }
 
-/** The connection to a peer has ended: others are to pass on what it says, if they still hear it. */
+/** Handles a disconnected peer, and asks the remaining peers to forward its values again. */
 function lose(context: WeakContext, name: string): void {
   loseWriter(context, name)
   missedBy(context, name)
@@ -127,7 +125,7 @@ function lose(context: WeakContext, name: string): void {
   })
 }
 
-/** The monotonic clock of some machines stands still while they sleep: what was said before is older than it tells. */
+/** Ages all slots by the time that the machine slept, since some monotonic clocks stop during sleep. */
 function countSleep(context: WeakContext, before: NodeState): void {
   const { wallMs, monotonicMs } = context.moment
   const sleptMs = wallMs - monotonicMs - before.aheadMs
@@ -136,7 +134,7 @@ function countSleep(context: WeakContext, before: NodeState): void {
   wake(context)
 }
 
-/** Time has passed: what is due is said again, what is old goes, what is new is told. */
+/** Sends heartbeats, expires old slots and flushes pending updates. */
 function tickWeak(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
   context.weak = weakWith(context.weak, { wakeMs: never })

@@ -1,6 +1,4 @@
-/**
- * What a node says itself under weak data: said, said again while it lives, and taken back.
- */
+/** Publishes, renews and removes a node's own weak values. */
 
 import { hlcAhead, hlcTick, type Stamp } from '../../clocks/hlc'
 import { type Json, valuesEqual } from '../../codec/value'
@@ -12,16 +10,15 @@ import { datumWith, never, slotWith, type WeakDatum, type WeakTimes } from './st
 
 /** A clock that shows a time before 2025 was never set. */
 const earliestMs = 1_735_689_600_000
-/** The year 2060: with `aheadMsMax` still before the last stamp, so that there is always another. */
+/** The year 2060. Adding `aheadMsMax` stays below the largest timestamp, so a later one always exists. */
 const latestMs = 2_840_140_800_000
 /** Ten years: clocks are set to a wrong year, but seldom to a wrong decade. */
 const aheadMsMax = 315_360_000_000
 
 /**
- * Says something, or takes it back: later than all that is known of the datum, and than `heard`.
+ * Sets or removes this node's value, with a timestamp after all known ones of the field and after `heard`.
  *
- * What is known is forgotten soon, so a stamp from a clock that is ahead does not stay, as it would in a clock that
- * only goes up.
+ * Timestamps are derived from the slots, which expire. So a clock that was ahead has no lasting effect.
  */
 export function say(context: WeakContext, at: number, content: Json | undefined, heard = 0): void {
   const { monotonicMs: nowMs, random } = context.moment
@@ -30,10 +27,10 @@ export function say(context: WeakContext, at: number, content: Json | undefined,
   const stamp = nextStamp(context.weak.data[at] as WeakDatum, timeOf(context), heard)
   const said = champGet((context.weak.data[at] as WeakDatum).slots, context.self)
   const same = valuesEqual(said?.content, content) ? said?.content : content
-  // Who only comes after others in its own name says nothing anew: it stays as old as it is.
+  // A value that is republished only to outrank an old copy keeps its expiry time.
   const isOld = heard > 0 && said !== undefined && content !== undefined
   const untilMs = isHeld ? never : isOld ? said.untilMs : nowMs + expireMs
-  // A clock that always starts at the same time gives two lives one stamp; then these differ, and one of them is later.
+  // Breaks the tie if a clock always starts at the same time, so that two runs use the same timestamp.
   const beat = random % 0x100000
   const slot = { stamp, beat, content: same, untilMs, from: context.self }
   context.weak = slotWith(context.weak, at, expireMs, context.self, slot)
@@ -41,7 +38,7 @@ export function say(context: WeakContext, at: number, content: Json | undefined,
   sendBy(context, Math.max(nowMs, context.weak.sentMs + gatherMs))
 }
 
-/** Says again what is due, or nearly so: it goes with the same message. */
+/** Sends the due heartbeats. Those that are nearly due share the message. */
 export function repeat(context: WeakContext): void {
   const { monotonicMs: nowMs, random } = context.moment
   if (context.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
@@ -50,7 +47,7 @@ export function repeat(context: WeakContext): void {
     const own = champGet(slots, context.self)
     if (own === undefined || nowMs + expireMs / 12 < repeatMs) return
     const { stamp, beat, content, untilMs, from } = own
-    // Others have not taken it: the clock was wrong, and is corrected by now.
+    // The clock was far ahead and has been corrected. Peers rejected the old timestamp.
     if (isTooFar(stamp, timeOf(context))) {
       say(context, at, content)
       return
@@ -61,17 +58,17 @@ export function repeat(context: WeakContext): void {
   })
 }
 
-/** About a third of the time: two messages may be lost before it expires. */
+/** About a third of the expiry time, so that a value survives lost heartbeats. */
 function pauseMs(expireMs: number, random: number): number {
   return Math.ceil(expireMs / 4 + (expireMs / 6) * (random / 4_294_967_296))
 }
 
-/** The time, as far as others have corrected it. */
+/** Returns the wall time, corrected by the clocks of peers. */
 export function timeOf({ clock, moment }: WeakContext): number {
   return stampTime(clock, moment, moment.wallMs)
 }
 
-/** The stamp after all that was said of a datum, and after `heard`; those that nobody takes in do not count. */
+/** Returns a timestamp after `heard` and all slots, ignoring timestamps so far ahead that peers reject them. */
 function nextStamp({ slots }: WeakDatum, wallMs: number, heard: number): number {
   let last = heard
   champEach(slots, ({ stamp }) => {
@@ -80,7 +77,7 @@ function nextStamp({ slots }: WeakDatum, wallMs: number, heard: number): number 
   return hlcTick(last as Stamp, plausible(wallMs))
 }
 
-/** Whether a stamp is so far ahead that no wrong clock explains it. */
+/** Returns true if a timestamp is further ahead than a wrong clock could explain. */
 export function isTooFar(stamp: number, wallMs: number): boolean {
   return hlcAhead(stamp as Stamp, plausible(wallMs)) > aheadMsMax
 }

@@ -1,9 +1,9 @@
 /**
- * What peers say of weak data: taken in when it is later than what is known, and passed on.
+ * Merges weak values from peers if they are newer than the known ones, and forwards them.
  *
- * Two things are said back. Who tells something old is told what is later; so a writer whose clock was set back learns
- * that it must say more. And who passes on what is heard here from the writer itself is told that it need not: what a
- * connected writer says is taken from that writer alone.
+ * A peer gets a reply in two cases. If it sent an outdated value, it gets the newer one, so a writer whose clock was
+ * set back learns to use a later timestamp. If it forwarded the value of a directly connected writer, it is asked to
+ * stop, because such values are accepted only from their writer.
  */
 
 import { valuesEqual } from '../../codec/value'
@@ -29,19 +29,17 @@ import {
   weakWith,
 } from './state'
 
-/** Of how many writers a peer may say that it hears them itself. */
+/** The maximum number of writers that a peer can exclude from forwarding. */
 const sparedMax = 10_000
 
-/** From whom what was kept comes: it was filtered when it came. */
+/** The sender of slots from a cache or the previous node instance. They have already passed the change filter. */
 export const nobody = ''
 
-/** What is said back to whoever told something. */
 interface Back {
   readonly spare: Set<string>
   readonly news: WeakNews[]
 }
 
-/** A message of a peer. */
 export function receiveWeak(
   context: WeakContext,
   changeFilter: ChangeFilter,
@@ -69,8 +67,8 @@ export function receiveWeak(
   )
   if (need.length > 0) {
     const { monotonicMs: nowMs } = context.moment
-    // What comes from the peer itself, or from a writer that was lost here, too, would not show that the writer is
-    // still there.
+    // A slot that came from this peer, or whose writer is disconnected here too, does not prove that the writer is
+    // alive.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
       ![writer, slot.from].includes(from) && need.includes(writer) && slot.lostMs === undefined
     back.news.push(...liveNews(context, nowMs, isNeeded))
@@ -86,7 +84,7 @@ function sparedOf({ spared }: WeakPeer, spare: readonly string[], need: readonly
   return next
 }
 
-/** News of a peer, or of nobody: from the life before, or from where it was kept. */
+/** Merges slots, and returns the reply for their sender. */
 export function receiveNews(
   context: WeakContext,
   changeFilter: ChangeFilter,
@@ -130,7 +128,7 @@ function hear(
   const direct = writer === from ? undefined : champGet(context.weak.peers, writer)
   if (direct !== undefined) {
     back.spare.add(writer)
-    // Perhaps it has forgotten, in a new life, how late it was.
+    // The writer may have restarted and forgotten its latest timestamp.
     if (isNews) write(context, writer, direct, { news: [{ datum: name, slots: [said] }] })
   } else if (isNews) {
     if (writer === context.self && known?.from === writer) say(context, at, known.content, said.stamp)
@@ -154,7 +152,7 @@ function takeIn(
   const { writer, stamp, beat, ageMs } = said
   const untilMs = nowMs + expireMs - ageMs
   if (untilMs + expireMs <= nowMs) return
-  // Readers may show it for longer than it is carried, and would take an expired copy for a goodbye.
+  // Peers that declare the field may use a longer expiry, and would mistake an expired copy for a removal.
   if (field.isCarried && untilMs <= nowMs && said.content !== undefined) return
   const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: said.content } } as const
   if (from !== nobody && changeFilter({ ...change, before: () => known?.content }) !== undefined) {
@@ -166,15 +164,15 @@ function takeIn(
     return
   }
   const isOver = untilMs <= nowMs
-  // The same content stays the same reference.
+  // Equal content keeps its identity.
   const content = isOver ? undefined : valuesEqual(known?.content, said.content) ? known?.content : said.content
   context.weak = slotWith(context.weak, at, expireMs, writer, { stamp, beat, content, untilMs, from })
-  // What is only repeated has time: so it goes with that of others.
+  // A plain heartbeat can wait, and share a message with those of other writers.
   const isRepeated = stamp === known?.stamp && content === known.content && beat < known.beat + urgentBeats
   sendBy(context, isRepeated ? nowMs + repeatDelayOf(field) : Math.max(nowMs, context.weak.sentMs + gatherMs))
 }
 
-/** Whether there is room for one writer more. Who is not shown any more makes it. */
+/** Returns true if another writer fits. Evicts a tombstone if necessary. */
 function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: WeakTimes): boolean {
   const { slots } = context.weak.data[at] as WeakDatum
   if ((isCarried ? carriedSlots(context.weak) : slots.size) < writersMax) return true
@@ -186,7 +184,7 @@ function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: We
   return false
 }
 
-/** Tells a peer what it lacks and, once it has told something in vain, of everybody who is heard here. */
+/** Sends the reply. After a redundant forward, it lists all directly connected writers, to prevent further ones. */
 function answer(context: WeakContext, to: string, { spare, news }: Back): void {
   const peer = champGet(context.weak.peers, to)
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return

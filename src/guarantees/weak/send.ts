@@ -1,8 +1,8 @@
 /**
- * Who is told what of weak data, and when: all news of a moment in one message to each peer that may lack it.
+ * Sends updates of weak data, batched into one message per peer. A slot is one writer's latest value in one field.
  *
- * What a writer says goes to all of its peers at once, and each of them passes it on to those that do not hear the
- * writer themselves. Who does says so when it is told in vain, so where everybody hears everybody nothing is passed on.
+ * A writer sends to all its peers, and each of them forwards to the peers that are not connected to the writer. A peer
+ * opts out after its first redundant copy, so a full mesh forwards nothing.
  */
 
 import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
@@ -15,30 +15,27 @@ import type { SaidSlot, WeakMessage, WeakNews } from './codec'
 import type { WeakContext, WithWeak } from './state'
 import { never, type WeakDatum, type WeakPeer, type WeakSlot, weakWith } from './state'
 
-/** How many slots are in a message at most. */
+/** The maximum number of slots in a message. */
 const portionMax = 1000
-/** How much more than its own news there must be for a peer to get that back, too. */
+/** A peer's own updates are echoed to it only if it needs this many times as many other updates. */
 const ownShareMin = 10
 
-/** What a peer is told. */
 export interface Letter {
   readonly spare?: readonly string[]
   readonly need?: readonly string[]
   readonly news?: readonly WeakNews[]
 }
 
-/** A slot as it is told now. */
 export function saidOf(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): SaidSlot {
   const { stamp, beat, content, untilMs } = slot
   return { writer, stamp, beat, ageMs: untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs), content }
 }
 
-/** A node, or one in the middle of a step. */
 type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 /**
- * All that is live now, or the part that is wanted: what a new peer is told, and what may be kept elsewhere for those
- * who come later. Who has left is in it, so that nobody goes on showing it.
+ * Returns the unexpired slots, for a new peer, a cache or the next node instance. It includes tombstones, so that
+ * receivers stop showing removed values.
  */
 export function liveNews(
   { self, weak }: OfNode,
@@ -55,12 +52,12 @@ export function liveNews(
   })
 }
 
-/** What others say in a node's name it does not pass on: it would seem to say so itself. */
+/** A node does not forward copies of its own old values, because peers would treat them as current. */
 function mayTell(self: string, writer: string, { from }: WeakSlot): boolean {
   return writer !== self || from === self
 }
 
-/** Tells a peer something, in as many messages as it takes. */
+/** Sends to one peer, split into several messages if necessary. */
 export function write(context: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
   const { session } = syncWith(context, 'eventual', to)
   let { spare = [], need = [] } = letter
@@ -76,7 +73,7 @@ export function write(context: WeakContext, to: string, { life: by }: WeakPeer, 
   context.weak = weakWith(context.weak, { number })
 }
 
-/** The news without those of hidden fields. */
+/** Omits the updates of fields that the peer cannot read. */
 export function newsFor(hidden: readonly string[], news: readonly WeakNews[]): readonly WeakNews[] {
   return hidden.length === 0 ? news : news.filter(({ datum }) => !isHidden(hidden, datum))
 }
@@ -90,14 +87,14 @@ function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[]
   )
 }
 
-/** Something of which others are to be told, and who has told it here. */
+/** An unsent update, and the peer that it came from. */
 interface Fresh {
   readonly datum: string
   readonly slot: SaidSlot
   readonly from: string
 }
 
-/** Tells all peers what is new, but for what they have told themselves or hear from the writer. */
+/** Sends each peer the pending updates, except those that it sent itself or receives directly from their writer. */
 export function sendNews(context: WeakContext): void {
   const { monotonicMs: nowMs } = context.moment
   const fresh = freshOf(context, nowMs)
@@ -110,7 +107,7 @@ export function sendNews(context: WeakContext): void {
   champEach(context.weak.peers, (peer, name) => {
     const others = fresh.filter(({ slot: { writer } }) => writer !== name)
     const left = others.filter(({ slot: { writer }, from }) => from !== name && !peer.spared.has(writer))
-    // Who lacks much gets its own back with it: then all get one list, and its bytes are made once.
+    // In a large batch, echoing a peer's own updates lets all peers share one list, which is encoded once.
     const isAll = left.length === others.length && left.length >= ownShareMin * (fresh.length - others.length)
     if (left.length > 0) write(context, name, peer, { news: isAll ? all : newsOf(left) })
   })
@@ -139,12 +136,12 @@ function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
   return Array.from(data, ([datum, slots]) => ({ datum, slots }))
 }
 
-/** Sees to it that news leaves by then. */
+/** Schedules the pending updates to be sent no later than `dueMs`. */
 export function sendBy(context: WeakContext, dueMs: number): void {
   if (dueMs < context.weak.sendMs) context.weak = weakWith(context.weak, { sendMs: dueMs })
 }
 
-/** Sets the timer for what comes first. One that runs out too early sets it again. */
+/** Sets the timer for the earliest deadline. A timer that fires too early is set again. */
 export function wake(context: WeakContext): void {
   const { data, lostMs, missingMs, sendMs, wakeMs } = context.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)

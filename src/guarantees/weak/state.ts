@@ -1,8 +1,7 @@
 /**
- * What a node remembers of weak data: a slot for each writer and datum, and what each peer hears by itself.
+ * The weak data of a node: one slot per writer and field, and the forwarding state of each peer.
  *
- * Nothing of it is written to disk, and nothing of it stays: a slot is forgotten after twice the time for which it is
- * shown.
+ * Nothing is stored on disk. An expired slot stays as a tombstone for one more expiry period, and is then dropped.
  */
 
 import type { Json } from '../../codec/value'
@@ -20,64 +19,59 @@ import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 
-/** A weak datum as it was declared, here or by a peer. */
+/** The settings of a weak field, as this node or a peer declares them. */
 export interface WeakTimes {
   readonly name: string
   readonly expireMs: number
   readonly gatherMs: number
   readonly isRepeated: boolean
-  /** Of how many writers something is kept at most. */
   readonly writersMax: number
-  /** Set for a field that the own schema lacks (`carried.ts`). */
+  /** True for a field that only peers declare. */
   readonly isCarried?: boolean
   readonly repeatDelayMs?: number
 }
 
-/** When something was said, among all that the writer said: by its stamp, then by its repetitions. */
+/** Orders the values of one writer: by timestamp, then by heartbeat counter. */
 export interface SaidOrder {
   readonly stamp: number
   readonly beat: number
 }
 
-/** What one writer said last under a datum, as far as it is known here. */
+/** The latest known value of one writer in one field. */
 export interface WeakSlot extends SaidOrder {
-  /** Undefined when the writer has left, or when it has expired: what is left then keeps late copies out. */
+  /** Undefined once removed or expired. The slot is then a tombstone, which keeps late copies out. */
   readonly content: Json | undefined
   /**
-   * Until when it is shown, by our monotonic clock, sleep counted. What this node repeats itself does not expire here.
+   * The expiry time by the local monotonic clock, adjusted for sleep. Infinite for values that this node keeps alive.
    */
   readonly untilMs: number
-  /** Who told it; the node itself for what it has said in this life. */
+  /** The peer that sent it, or this node if the running instance wrote it. */
   readonly from: string
-  /**
-   * When it is taken back in the name of its writer, to whom the connection has ended; it must be heard again before.
-   */
+  /** Set while the writer is disconnected: the time at which the value is removed, unless it is confirmed first. */
   readonly lostMs?: number
 }
 
-/** One datum. */
 export interface WeakDatum {
   readonly slots: Champ<string, WeakSlot>
-  /** The writers of whom others are to be told. */
+  /** The writers whose slots wait to be sent. */
   readonly news: Champ<string, true>
-  /** Before then nothing expires and nothing is forgotten. */
+  /** No slot expires or is dropped before this time. */
   readonly changeMs: number
-  /** When the node says its own again. */
+  /** The time of this node's next heartbeat. */
   readonly repeatMs: number
 }
 
-/** A peer, in one of its lives. */
+/** The state of a peer, until it restarts or disconnects. */
 export interface WeakPeer {
   readonly life: SyncSession
   /** The number of its last message. */
   readonly heard: number
-  /** The writers that it hears itself. */
+  /** The writers that the peer is connected to, whose values are not forwarded to it. */
   readonly spared: ReadonlySet<string>
-  /** The writers of whom it was told that they are heard here. */
+  /** The writers whose values this node has asked the peer not to forward. */
   readonly told: ReadonlySet<string>
 }
 
-/** All weak data of a node. */
 export interface WeakState {
   readonly fields: readonly WeakTimes[]
   /** One for each field. */
@@ -85,27 +79,25 @@ export interface WeakState {
   readonly peers: Champ<string, WeakPeer>
   /** The first `lostMs` of all slots. */
   readonly lostMs: number
-  /** Peers to which the connection has ended, and when they are shown by another way that this node is there. */
+  /** The disconnected peers, and the time at which a heartbeat is sent to them through other nodes. */
   readonly missing: ReadonlySet<string>
   readonly missingMs: number
-  /** The number of the last message that was sent, to whomever. */
+  /** The number of the last message sent to any peer. */
   readonly number: number
-  /** When news was sent last, and when it is to be sent next. */
+  /** The times of the last and the next batch of updates. */
   readonly sentMs: number
   readonly sendMs: number
-  /** When the timer runs out. */
+  /** The time at which the timer fires. */
   readonly wakeMs: number
 }
 
-/** The time of what is not to happen. */
+/** The time of an event that is not scheduled. */
 export const never: number = Number.POSITIVE_INFINITY
 
-/** Returns a field without slots. */
 export function emptyDatum(): WeakDatum {
   return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
 }
 
-/** Nothing is said, and nobody is known. */
 export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTimes[]): WeakState => {
   return {
     fields,
@@ -121,26 +113,23 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
   }
 })
 
-/** The state with some parts changed. */
 export function weakWith(state: WeakState, parts: Partial<WeakState>): WeakState {
   const { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = state
   return Object.assign({ fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs }, parts)
 }
 
-/** The state with parts of one datum changed. */
 export function datumWith(state: WeakState, at: number, parts: Partial<WeakDatum>): WeakState {
   const { slots, news, changeMs, repeatMs } = state.data[at] as WeakDatum
   const datum = Object.assign({ slots, news, changeMs, repeatMs }, parts)
   return weakWith(state, { data: state.data.map((other, i) => (i === at ? datum : other)) })
 }
 
-/** The state with parts of what is known of a peer changed. */
 export function peerWith(state: WeakState, name: string, peer: WeakPeer, parts: Partial<WeakPeer> = {}): WeakState {
   const { life, heard, spared, told } = peer
   return weakWith(state, { peers: champSet(state.peers, name, Object.assign({ life, heard, spared, told }, parts)) })
 }
 
-/** The state with what a writer has said, of which others are to be told. */
+/** Stores a slot, and marks it to be sent. */
 export function slotWith(state: WeakState, at: number, expireMs: number, writer: string, slot: WeakSlot): WeakState {
   const { slots, news, changeMs } = state.data[at] as WeakDatum
   return datumWith(state, at, {
@@ -150,17 +139,16 @@ export function slotWith(state: WeakState, at: number, expireMs: number, writer:
   })
 }
 
-/** Whether `a` was said after `b`. */
 export function isLater(a: SaidOrder, b: SaidOrder): boolean {
   return a.stamp === b.stamp ? a.beat > b.beat : a.stamp > b.stamp
 }
 
-/** When a slot becomes another by itself: first it expires, then it is forgotten. */
+/** Returns the time at which a value expires, or a tombstone is dropped. */
 function changeOf({ content, untilMs }: WeakSlot, expireMs: number): number {
   return content === undefined ? untilMs + expireMs : untilMs
 }
 
-/** The datum in which all was said so much earlier. What this node repeats is not over by that, but due. */
+/** Ages all slots by `ms`. A value that this node keeps alive does not expire, but its heartbeat is due earlier. */
 export function datumOlderBy({ slots, news, changeMs, repeatMs }: WeakDatum, ms: number): WeakDatum {
   let older = slots
   champEach(slots, (slot, writer) => {
@@ -169,7 +157,7 @@ export function datumOlderBy({ slots, news, changeMs, repeatMs }: WeakDatum, ms:
   return { slots: older, news, changeMs: changeMs - ms, repeatMs: repeatMs - ms }
 }
 
-/** The state in which nothing of a datum is shown or kept that is over by now. */
+/** Turns expired values into tombstones, and drops old tombstones. */
 export function withoutOld(state: WeakState, at: number, expireMs: number, nowMs: number): WeakState {
   const datum = state.data[at] as WeakDatum
   if (nowMs < datum.changeMs) return state
@@ -188,29 +176,25 @@ export function withoutOld(state: WeakState, at: number, expireMs: number, nowMs
   return datumWith(state, at, { slots, changeMs })
 }
 
-/** What the part adds to the state of a node. */
 export interface WithWeak {
   weak: WeakState
 }
 
 export type WeakContext = StepContext & WithWeak
 
-/** What one writer says. */
 export interface ShownSlot {
   readonly writer: string
   readonly stamp: number
   readonly content: Json
 }
 
-/** What all say, ascending by writer, and until when that is so if nothing is heard. */
+/** The visible values, sorted by writer, and the time at which the first of them expires. */
 export interface Shown {
   readonly slots: readonly ShownSlot[]
   readonly untilMs: number
 }
 
-/**
- * What a field shows at the reader's time, so that a late timer shows nothing for too long. O(n log n) for n writers.
- */
+/** Filters by the reader's time, so expired values are hidden even if the timer is late. O(n log n) for n writers. */
 export function shownOf(datum: WeakDatum, nowMs: number): Shown {
   const slots: ShownSlot[] = []
   let first = never
@@ -222,14 +206,14 @@ export function shownOf(datum: WeakDatum, nowMs: number): Shown {
   return { slots, untilMs: first }
 }
 
-/** What was said last, by whomever, of the same stamp by the last writer; `initial` when nothing is left. O(n). */
+/** Returns the latest value of all writers, or `initial` if there is none. The last writer name breaks ties. O(n). */
 export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown {
   const [first, ...others] = slots
   if (first === undefined) return initial
   return others.reduce((last, slot) => (slot.stamp >= last.stamp ? slot : last), first).content
 }
 
-/** What a node has said itself in this life, and not taken back. */
+/** Returns this node's value, if the running instance wrote it. */
 export function saidBy({ self, weak }: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
   const own = champGet((weak.data[at] as WeakDatum).slots, self)
   return own?.from === self ? own.content : undefined

@@ -88,7 +88,7 @@ export function bounded<
   }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const boundedFacts = {
   read: 'proven',
   write: 'receipt',

@@ -29,7 +29,7 @@ export function causal<T extends AnyCrdt>(type: T): Causal<T> {
   return { guarantee: 'causal', type }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const causalFacts = {
   read: 'value',
   write: 'receipt',

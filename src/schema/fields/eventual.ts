@@ -27,7 +27,7 @@ export function eventual<T extends AnyCrdt>(type: T): Eventual<T> {
   return { guarantee: 'eventual', type }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const eventualFacts = {
   read: 'value',
   write: 'receipt',

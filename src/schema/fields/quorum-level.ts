@@ -1,7 +1,5 @@
 /**
- * What the sizes of a quorum datum are worth among the members that there are: half of five is not half of three.
- *
- * Left out: asking anybody (`guarantees/quorum/coordinator.ts`).
+ * Resolves the read and write sizes of a quorum field against the current members, and checks that the quorums overlap.
  */
 import { memoByIdentity } from '../../core/base/memo'
 import { counts, majorities, majorityOf } from '../../quorum/systems/counts'
@@ -46,7 +44,7 @@ export function quorumLevel(field: Quorum<AnyCrdt>, members: readonly string[]):
   return { ...level, missing: `Use read: ${count - write + 1} or write: ${count - read + 1}.` }
 }
 
-/** Each read and write asks, and members seldom change. */
+/** Memoized, because every read and write checks this, and members rarely change. */
 const problemsOf = /* @__PURE__ */ memoByIdentity((datum: Quorum<AnyCrdt>) =>
   memoByIdentity((members: readonly string[]) => {
     const { level, because, missing } = quorumLevel(datum, members)
@@ -54,21 +52,20 @@ const problemsOf = /* @__PURE__ */ memoByIdentity((datum: Quorum<AnyCrdt>) =>
   }),
 )
 
-/** Why a store cannot keep a quorum datum among these members, and what to do about it; undefined when it can. */
+/** Returns why a field's sizes do not work with these members, with a fix. Returns undefined if they work. */
 export function quorumProblem(datum: Quorum<AnyCrdt>, members: readonly string[]): string | undefined {
   return problemsOf(datum)(members)
 }
 
 /**
- * The quorums among these members. Where the sizes do not meet there, nothing is read or written but while members
- * change; then majorities keep what is there.
+ * Returns the quorum system for these members. Invalid sizes block reads and writes, but a change of members must still
+ * transfer the data, so it falls back to majorities.
  */
 export function quorumsAmong(datum: Quorum<AnyCrdt>, members: readonly string[]): QuorumSystem {
   if (quorumProblem(datum, members) !== undefined) return majorities(members)
   return counts(members, { read: sizeAmong(datum.read, members), write: sizeAmong(datum.write, members) })
 }
 
-/** How many of these members a size means. */
 export function sizeAmong(size: QuorumSize, { length }: Pick<readonly string[], 'length'>): number {
   if (size === 'all') return length
   return size === 'majority' ? majorityOf(length) : size

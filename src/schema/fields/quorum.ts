@@ -65,7 +65,7 @@ export function quorum<T extends AnyCrdt>(type: T, options: QuorumOptions = {}):
   return { guarantee: 'quorum', type, read, write, repair, otherwise }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const quorumFacts = {
   read: 'asked',
   write: 'asked',

@@ -72,7 +72,7 @@ export function joinTokens(a: SessionToken, b: SessionToken): SessionToken {
   return textOf(joined)
 }
 
-/** The token of some changes: the last of each writer. */
+/** Encodes a version vector as a token. */
 export function tokenOf({ ids, values }: VersionVector): SessionToken {
   const entries = new Map<number, number>()
   for (const [i, id] of ids.entries()) {
@@ -83,8 +83,8 @@ export function tokenOf({ ids, values }: VersionVector): SessionToken {
 }
 
 /**
- * How many writers a token names of whom something is missing in `seen`, the context of causal data. 0: all that the
- * session has seen is there. O(n) for n writers named, and O(w) once for the w writers of a context.
+ * Counts the token's writers whose changes are not all in `seen`, the ids of a replica's causal changes. O(n) for n
+ * writers in the token, and O(w) once for the w writers of `seen`.
  *
  * @throws DecodeError when it is no token.
  */
@@ -94,7 +94,8 @@ export function writersMissing(token: SessionToken, seen: CausalContext): number
   let missing = 0
   for (const [hash, counter] of entriesOf(token)) {
     const ids = known.get(hash)
-    // Of known writers that share a hash each must have got so far: rather wait in vain than be wrong.
+    // After a hash collision, every matching writer must have reached the counter. A needless wait is safer than a
+    // stale read.
     if (ids === undefined || !ids.every(id => isHere(id, counter))) missing++
   }
   return missing

@@ -27,7 +27,7 @@ export function session<T extends AnyCrdt>(type: T): Session<T> {
   return { guarantee: 'session', type }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const sessionFacts = {
   read: 'token',
   write: 'receipt',

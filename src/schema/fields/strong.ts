@@ -44,7 +44,7 @@ export function strong<T extends AnyCrdt>(type: T, { group, otherwise = 'fail' }
   return { guarantee: 'strong', type, group, otherwise }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const strongFacts = {
   read: 'asked',
   write: 'asked',

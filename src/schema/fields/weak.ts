@@ -76,7 +76,7 @@ export function weak<T extends WeakType>(type: T, options: WeakOptions = {}): We
   return { guarantee: 'weak', type, expireMs, gatherMs, isRepeated: repeat, writersMax }
 }
 
-/** What the documentation and the planner say about this guarantee. */
+/** The description for the documentation and the planner. */
 export const weakFacts = {
   read: 'value',
   write: 'applied',

@@ -1,7 +1,6 @@
 /**
- * The interface of the permissions that peers have at this store, and the fields that they hide.
- *
- * `rules.ts` enforces them. `rights.ts` has the permissions of this store at others.
+ * Permissions in both directions: those of peers at this store, which `rules.ts` enforces, and this store's at its
+ * servers.
  */
 import type { ChangeFilter } from '../../node/change-filter'
 import { historyOf, isHidden, ruleOf } from '../../node/field-set'
@@ -16,7 +15,7 @@ import type { Plan } from '../plan'
 /** The rows that a peer may read. */
 export interface RowAccess {
   readonly readers: RowReaders
-  /** They count as hidden fields. */
+  /** Pseudo field names that mark the filtered maps. They are listed among the peer's hidden fields. */
   readonly markers: readonly string[]
 }
 
@@ -33,7 +32,7 @@ export interface Access {
   readonly permit: (links: NodeLinks, peer: string, permissions: Permissions | boolean) => void
 }
 
-/** The fields that one of the two does not receive from the other, with a rule for those of other schema versions. */
+/** Returns the fields that either end may not read, including a pattern that covers fields of other schema versions. */
 export function hiddenOf(
   { given, received }: Pick<LinkedPeer, 'given' | 'received'>,
   { fields }: Plan,
@@ -46,7 +45,7 @@ export function hiddenOf(
   )
 }
 
-/** Returns true if a peer decides what this store may do. A client never does, and an equal only if it has rules. */
+/** Returns true if a peer decides this store's permissions: a server always, and an equal peer only if it sent some. */
 export const isGranting = ({ role, received }: LinkedPeer): boolean =>
   role === 'server' || (role === undefined && received !== undefined)
 

@@ -1,8 +1,4 @@
-/**
- * Tracks this store's permissions at its servers, so that a forbidden change fails immediately.
- *
- * A server's last grant stays in force while it is unreachable. `access.ts` has the permissions of peers at this store.
- */
+/** Tracks this store's permissions at its servers. */
 
 import { InvariantError, show } from '../../core/base/error'
 import { type Grant, includes } from '../connections/grant'
@@ -27,7 +23,10 @@ interface ServerRights {
   readonly denied: readonly string[]
 }
 
-/** The permissions of a store at its servers. At first everything is allowed. */
+/**
+ * Tracks this store's permissions at its servers, so that a forbidden change fails immediately. Everything is allowed
+ * at first. A server's last grant stays in force while it is unreachable.
+ */
 export class Rights {
   /** The fields that no server lets this store change. The same reference until it changes. */
   readOnly: readonly string[] = none

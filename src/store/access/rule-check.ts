@@ -19,7 +19,7 @@ export interface RuledChange<Value, User> {
   readonly after: Value
 }
 
-/** What rules about rows need besides. */
+/** The additional input of row rules. */
 export interface TimedChange extends RuledChange<unknown, unknown> {
   readonly now?: number
   /** True if a row that `before` lacks may exist on the server. */
@@ -85,7 +85,7 @@ export interface PreviewHost {
   readonly self: () => string
 }
 
-/** Values are made when a rule reads them: most rules do not need a long text. */
+/** Computes each value only when a rule reads it, because building a long text is expensive. */
 export function ruledChange(
   user: () => unknown,
   before: () => unknown,

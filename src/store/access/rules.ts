@@ -29,7 +29,6 @@ import type { Clock } from '../platform'
 import type { Access, RowAccess } from './access'
 import { ruledChange } from './rule-check'
 
-/** What the rules need of a store. */
 export interface AccessParts {
   readonly plan: Plan
   readonly options: Pick<StoreOptions, 'authorize' | 'canApply' | 'rules' | 'actions'>
@@ -37,7 +36,6 @@ export interface AccessParts {
   readonly onError: (error: unknown) => void
 }
 
-/** What the rules need to know of the peers of an instance. */
 export interface AccessPeers {
   readonly members: () => readonly string[]
   readonly names: { readonly has: (peer: string) => boolean }
@@ -65,7 +63,7 @@ export class RuledAccess implements Access {
   readonly #known = new FewMap<string, KnownPeer>()
   #count = 0
   #hasReadFailed = false
-  /** The classes of data in which `canApply` has forbidden changes of a server. */
+  /** The kinds of data (eventual, causal) for which a forbidden server change was already reported. */
   #apart: FewSet<string> | undefined
 
   constructor(
@@ -88,7 +86,7 @@ export class RuledAccess implements Access {
     known.delete(name)
     known.set(name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
     if (++this.#count % goneMax > 0) return
-    // A connected peer is never forgotten, however many names others use.
+    // Only disconnected peers are evicted, so a flood of new names cannot displace a connected one.
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
   }
 
@@ -142,7 +140,7 @@ export class RuledAccess implements Access {
     connection: Connection,
     hello: Hello,
   ): Promise<Admission> {
-    // Of the hello only this: its credentials must not stay in memory until there is an answer.
+    // The closures below capture only the name, so the credentials do not stay in memory while `authorize` runs.
     const { name } = hello
     return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
       .then(answer => this.#admission(answer, name))
@@ -164,7 +162,10 @@ export class RuledAccess implements Access {
       : `the name ${name} is that of a member, and needs the permission members`
   }
 
-  /** Who is believed about the writers of what it forwards: members, and the servers that this store has chosen. */
+  /**
+   * Returns true if a peer is trusted to name the authors of its changes: it has `forward`, or is a member or server
+   * with full access.
+   */
   #isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
     return given.forward || (given === everything && (role === 'server' || this.peers.members().includes(name)))
   }
@@ -197,7 +198,7 @@ export class RuledAccess implements Access {
     const { of, data, value, before = () => undefined } = migrated(stored, plan)
     try {
       for (const field of data) {
-        // Everybody may leave.
+        // Removing one's weak value is always allowed.
         if (of === 'weak' && value[field] === undefined) continue
         const change = ruledChange(
           () => user,
@@ -215,7 +216,7 @@ export class RuledAccess implements Access {
     }
   }
 
-  /** A server does not give way, so without this nobody would hear why nothing more comes from it. */
+  /** A server never undoes its change, so syncing stalls. Without this error, it would stall silently. */
   #tellApart({ of, from, data }: IncomingChange): void {
     this.#apart ??= new FewSet()
     if (this.#apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
@@ -228,7 +229,7 @@ export class RuledAccess implements Access {
   }
 }
 
-/** A change of strong data by its fields. Registers of one group are changed as one, under the group's name. */
+/** Splits a strong change into its fields. A group changes as one register, under the group's name. */
 function inFields(change: FilteredChange, { agreed }: Plan, versions: OtherVersions | undefined): FilteredChange {
   const data = change.data.flatMap(key => {
     const names = agreed.filter(place => place.key === key).map(({ name }) => name)
@@ -262,7 +263,7 @@ function canChange({ write, strong, members }: Grant, change: FilteredChange): b
   const isWithdrawn = (name: string): boolean => value[name] === undefined && before?.(name) !== undefined
   if (of === 'weak' && writers[0] === from && data.every(isWithdrawn)) return true
   if (of === 'members') return members
-  // Who may change nothing does not add to the history either.
+  // A peer without write permission cannot even add empty changes to the history.
   if (of !== 'strong' && of !== 'quorum')
     return (write === true || write.length > 0) && data.every(name => includes(write, name))
   return strong === true || (data.length > 0 && data.every(name => strong.includes(name)))
@@ -279,7 +280,6 @@ export function checkReadRules(rules: StoreOptions['rules'], { fields }: Plan): 
   })
 }
 
-/** Why a change is rejected by the application's rule. */
 const forbidden = 'It is forbidden by canApply.'
 
 /**
@@ -320,7 +320,7 @@ const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forw
 const userBytesMax = 4096
 
 /**
- * Permissions with nothing left out.
+ * Validates permissions, and fills in their defaults.
  *
  * @param from what gave them, for messages: `authorize returned`.
  * @param declared the actions of the store. Without them any names pass, since another process may have them.
@@ -395,7 +395,7 @@ function checkFields(key: string, fields: unknown, names: readonly string[]): vo
     })
 }
 
-/** Nobody can change what they cannot read: `true` means all that they can. */
+/** Limits a write permission to the readable fields. `true` means all of those. */
 function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[]): Grant['write'] {
   const { read, [key]: fields } = grant
   if (read === true) return fields

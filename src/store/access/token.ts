@@ -185,7 +185,7 @@ function checkClaimOptions(options: Pick<CheckTokenOptions, 'audience' | 'issuer
   }
 }
 
-/** What a token says, if it is signed with the key; otherwise what is wrong with it. */
+/** Returns the claims of a token that is signed with the key, or else the reason to refuse it. */
 async function signedClaims(key: unknown, token: unknown): Promise<Readonly<Record<string, unknown>> | string> {
   if (typeof token !== 'string' || token === '') return 'there is no token in the credentials'
   if (token.length > tokenLengthMax) return `the token has more than ${tokenLengthMax} characters`
@@ -224,7 +224,7 @@ async function keyOf(secret: string | Uint8Array): Promise<unknown> {
   return subtle().importKey('raw', bytes, { name: 'HMAC', hash: 'SHA-256' }, false, ['sign', 'verify'])
 }
 
-/** What this needs of Web Crypto, which Node and browsers have. */
+/** The subset of Web Crypto that is used here. Node and browsers both have it. */
 interface Subtle {
   readonly importKey: (
     format: 'raw',

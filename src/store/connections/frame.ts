@@ -1,19 +1,18 @@
 /**
- * Frames: what a connection carries. Each says what it is, and whether it is the next one and arrived as it left.
+ * Splits messages into checksummed frames, and reassembles them.
  *
- * Format: version and kind (1 byte), checksum (4); the body, up to the end of the frame. The frames of one direction
- * are numbered from 0, and the checksum is of the number and the length, too, so that a frame lost, doubled, replayed,
- * overtaken or cut is found without telling either. A message that does not fit goes as `part` frames before its
- * `message` frame. Left out: what messages mean, and attacks: a checksum is no signature.
+ * Format: version and kind (1 byte), checksum (4 bytes), body. The frames of each direction are numbered from 0. The
+ * checksum also covers the number and the length, so it detects lost, duplicated, reordered and truncated frames
+ * without sending either. A long message is sent as `part` frames and a final `message` frame. The checksum is not a
+ * signature, and does not stop attackers.
  */
 import { partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
 import { DecodeError } from '../../codec/decode-error'
 
-/** What a frame is for. */
 export type FrameKind = (typeof frameKinds)[number]
 
-/** By their number on the wire. */
+/** The index is the kind's number on the wire. */
 const frameKinds = ['hello', 'welcome', 'message', 'part', 'ping', 'pong', 'permissions', 'room'] as const
 
 const frameVersion = 2
@@ -57,14 +56,16 @@ function frameOf(kind: FrameKind, number: number, body: Uint8Array): Uint8Array 
   return frame
 }
 
-/** Of all but the place where it stands. For one frame no two numbers give the same sum. */
+/**
+ * Covers every byte except the checksum itself. Different frame numbers always give different sums for the same bytes.
+ */
 const sumOf = (frame: Uint8Array, number: number): number =>
   checksum(frame, frameHeaderBytes, frame.length, checksum(frame, 0, 1, number))
 
-/** What frames told: a whole message, or another kind. */
+/** A complete message or a control frame. */
 export interface Received {
   readonly kind: Exclude<FrameKind, 'part'>
-  /** Valid as long as the frame that it came in. */
+  /** May share its buffer with the frame. */
   readonly body: Uint8Array
 }
 
@@ -110,7 +111,7 @@ export class FrameReader {
   }
 }
 
-/** The kind of a frame that is right in itself and is the one with this number. */
+/** Validates a frame and its sequence number, and returns its kind. */
 function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
   if (!(frame instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)
   if (frame.length > frameBytesMax)

@@ -1,5 +1,5 @@
 /**
- * What `authorize` adds to connections: it admits peers, and tells them when their permissions change.
+ * Applies `authorize` to connections: admits peers, and notifies them when their permissions change.
  *
  * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
  */
@@ -76,7 +76,7 @@ export function permit(links: NodeLinks, peer: string, given: Grant | undefined)
   const found = [...links.all].filter(link => link.name === peer)
   for (const link of found) {
     if (given === undefined) link.close('no longer authorized', 'refused')
-    // What `authorize` answers now may be older than this.
+    // The pending result of `authorize` may predate this change.
     else if (!link.isAccepted()) link.close('permissions have changed')
     else {
       link.given = given

@@ -32,10 +32,10 @@ export interface Refusal {
 
 export const isRefusal = (answer: unknown): answer is Refusal => (answer as Refusal | undefined)?.refuse !== undefined
 
-/** Everything but to be believed who made a change: what `true` of `authorize` means. */
+/** The grant for which `authorize` returns `true`: everything except `forward`. */
 export const everything: Grant = { read: true, write: true, strong: true, members: true, forward: false }
 
-/** Fills in what was left out of permissions. The lists are copied: an application may go on with its own. */
+/** Fills in the defaults of permissions. Lists are copied, because the application may mutate them later. */
 export function grantOf(permissions: Permissions, user: unknown = permissions.user): Grant {
   const { read = true, write, strong, members = false, forward = false } = permissions
   const grant = { read: fieldsOf(read), write: fieldsOf(write), strong: fieldsOf(strong), members, forward }
@@ -52,14 +52,14 @@ const withOptional = (grant: Grant, { history, actions }: Permissions, user: unk
 const fieldsOf = (fields: boolean | readonly string[] = false): true | readonly string[] =>
   fields === true || [...new Set(fields || [])].sort()
 
-/** The bytes of what a peer may do; undefined where there is no `authorize`. */
+/** `grant` is undefined in a store without `authorize`. */
 export function encodeGrant(grant: Grant | undefined): Uint8Array {
   const writer = byteWriter()
   writer.value((grant ?? null) as unknown as Json)
   return writer.copy()
 }
 
-/** What a release can do: 1 adds the short forms of messages, 2 room names and tables of writers, and 3 the outbox. */
+/** The feature level of this release. Level 1 adds short messages, 2 room names and writer tables, and 3 the outbox. */
 const ownLevel = 3
 
 /**
@@ -106,7 +106,7 @@ export function checkedRoom(name: unknown): string {
 }
 
 /**
- * Reads what a peer allows. What only a newer program knows is passed over.
+ * Reads the permissions that a peer grants, and ignores keys from newer releases.
  *
  * @throws DecodeError when it is something else.
  */
@@ -125,7 +125,7 @@ function readGrant(reader: ByteReader): Grant | undefined {
 const isFields = (given: unknown): boolean =>
   given === true || (Array.isArray(given) && given.every(name => typeof name === 'string'))
 
-/** Whether a list of fields, or all, includes one. */
+/** `true` stands for all fields. */
 export const includes = (fields: true | readonly string[], name: string): boolean =>
   fields === true || fields.includes(name)
 

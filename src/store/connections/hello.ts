@@ -1,7 +1,6 @@
 /**
- * What a node says of itself in the first frame of a connection, and how it is written.
- *
- * Everything in it is claimed, not proved: `authorize` decides whether to believe it.
+ * The hello is the first frame of a connection. Its content is only the peer's claim about itself, and `authorize`
+ * decides whether to trust it.
  */
 import { byteWriter } from '../../codec/byte-writer'
 import { DecodeError } from '../../codec/decode-error'
@@ -32,12 +31,11 @@ export interface RoomHello extends Hello {
 /** The version of the messages of `node/wire/wire.ts`. */
 export const protocol = 1
 
-/** The longest accepted hello, in bytes: the one thing that is read from strangers. */
+/** The maximum size of a hello, the only frame that is decoded before authorization. */
 export const helloBytesMax = 16_384
 /** How long names may be, in UTF-16 units. */
 const nameLengthMax = 1024
 
-/** The bytes of a hello. */
 export function encodeHello({ protocol, store, name, life, credentials, room }: RoomHello): Uint8Array {
   const writer = byteWriter()
   writer.uint(protocol)
@@ -49,7 +47,7 @@ export function encodeHello({ protocol, store, name, life, credentials, room }: 
 }
 
 /**
- * Reads a hello that speaks our protocol.
+ * Reads a hello with the expected protocol version.
  *
  * @throws DecodeError `version` when it speaks another protocol, `limit` when it is too long, else what is malformed.
  */

@@ -41,12 +41,13 @@ export class InputScheduler {
       }
     } finally {
       this.#isRunning = false
-      // Also when nothing waits: the next bytes count against the same turn. Until half is used up it can wait.
+      // Refills the budget even if nothing is queued, because later input draws on it. That can wait until half is
+      // used.
       if (2 * this.#left < this.bytesMax) this.#plan()
     }
   }
 
-  /** Mostly one link has something, and needs no queue. */
+  /** A fast path without the queue, since usually only one link has input. */
   #runAlone(link: Link): void {
     this.#isRunning = true
     try {

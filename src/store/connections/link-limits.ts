@@ -34,7 +34,7 @@ export interface LinksLimits extends LinkLimits {
 
 export const linkLimits: LinksLimits = {
   frameBytesMax: 256 * 1024,
-  // What decoding takes by default (`sizeMaxDefault`), and what stands around it.
+  // The decoder's default limit (`sizeMaxDefault`), plus room for the envelope.
   messageBytesMax: 65 * 1024 * 1024,
   handshakeMs: 10_000,
   keepAliveMs: 15_000,

@@ -22,7 +22,7 @@ import type { LinksLimits } from './link-limits'
 import { type Later, OutboundQueue, slowBytes } from './outbound-queue'
 import type { Stranger } from './pending-peers'
 
-/** What all links of a node share. */
+/** The settings that all links of a node share. */
 export interface LinkSetup {
   readonly self: Omit<Hello, 'credentials'>
   /** Returns the credentials for a connection. If that fails, the connection ends. */
@@ -62,7 +62,7 @@ export interface LinkOwner {
   readonly to: (peer: string) => Link | undefined
   /** Describes a connected peer. */
   readonly peerOf: (name: string) => LinkedPeer
-  /** Returns a reason if the other connections leave no place for this one. */
+  /** Returns a reason to refuse the link, such as the connection limit or a newer instance of the same peer. */
   readonly refusalOf: (link: Link) => string | undefined
   /** Returns this node's room, or undefined if it has none. It may first adopt the room of the link's peer. */
   readonly roomBeside: (link: Link, theirs?: string) => string | undefined
@@ -73,16 +73,16 @@ export interface LinkOwner {
 
 type Stage = 'hello' | 'admitting' | 'welcome' | 'open' | 'closed'
 
-/** The bytes that may wait before the peer is accepted: two hellos and what belongs to them. */
+/** The maximum queued bytes before the peer is accepted: two hellos with their overhead. */
 const handshakeBytesMax = 40_000
-/** What a waiting frame costs beside its bytes, so that empty frames are not free. */
+/** Counted for each queued frame, so that a flood of empty frames also reaches the limit. */
 const frameOverheadBytes = 64
 /** The accepting peer counts slower: the timers of both often start together, and then both would ping. */
 const incomingSlowdown = 1.1
 /** The time between pings after the network has changed, besides the round trip. Two without an answer are enough. */
 const doubtMs = 300
 
-/** Memory: at most `inboundBytesMax` that wait, and twice `messageBytesMax` of a message under way. */
+/** Memory: at most `inboundBytesMax` of queued frames, and twice `messageBytesMax` for an incomplete message. */
 export class Link {
   readonly isIncoming: boolean
   readonly handlers: ConnectionHandlers
@@ -98,7 +98,7 @@ export class Link {
   received: Grant | undefined
   /** Undefined until the peer's welcome. Earlier releases end a connection at a `permissions` frame. */
   knowsPermissions: boolean | undefined
-  /** The level of the peer's release, from its welcome (`grant.ts`). */
+  /** The feature level of the peer's release, from its welcome (`handshake.ts`). */
   level = 0
   codec: ConnectionCodec
   /** The monotonic time of the peer's last frame, or of connecting. */
@@ -247,13 +247,13 @@ export class Link {
     this.#toldRoom = own
   }
 
-  /** Sends what waits, and closes. */
+  /** Flushes the send queue, and closes. */
   close(reason: string, code?: CloseCode): void {
     if (this.stage !== 'closed') this.outbound.hand(true)
     this.stop(reason, code)
   }
 
-  /** Drops what waits, and closes. */
+  /** Discards the send queue, and closes. */
   stop(reason: string, code: CloseCode = 'ended'): void {
     this.#end(reason, code)
   }

@@ -96,7 +96,7 @@ export class NodeLinks implements LinkOwner {
     }
     for (const older of this.open.get(name) ?? []) {
       if (older.life < life) older.close(hasLater(name), 'refused')
-      // The messages of the two could not be told apart.
+      // Permissions are checked by peer name, so all connections of a peer must have the same ones.
       else if (JSON.stringify(older.given) !== JSON.stringify(link.given))
         older.close('a newer connection has other permissions')
     }

@@ -1,10 +1,9 @@
 /**
- * Frames that wait to be handed to a connection, some at a time: a long message must not fill what the connection
- * buffers.
+ * The send queue of a connection. It releases frames gradually, so that a long message does not overfill the
+ * transport's buffer.
  *
- * A connection that takes less than it is sent is reported as slow, and its peer gets joined changes meanwhile
- * (backpressure). Sync repeats what is not acknowledged in time. The repetition of a long message is dropped while the
- * first copy is still leaving.
+ * A connection that cannot keep up is reported as slow, and its peer then receives merged changes (backpressure). Sync
+ * resends unacknowledged messages. A duplicate of a long message is dropped while the first copy is still queued.
  */
 import type { NodeMessage } from '../../node/node-message'
 import type { Connection } from '../adapter'
@@ -18,15 +17,15 @@ export interface Later {
 
 /** The connection gets no more frames while it buffers more than this. */
 const bufferedBytesMax = 1024 * 1024
-/** How often a full connection and a slow one are checked. No transport reports when it takes more. */
+/** The polling intervals for a full and for a slow connection. Transports have no drain event. */
 const pollMs = 5
 const lookMs = 20
-/** Shorter messages delay nobody. */
+/** Duplicates of shorter messages are too cheap to track. */
 const longBytes = 256 * 1024
 
 /**
- * A connection is slow when more than this waits to be sent, until at most half of it does. The half must not be below
- * 64 KiB: ports confirm what has arrived in steps of that size, so up to 64 KiB can look unsent for ever.
+ * A connection is slow from this many unsent bytes until it is down to half. The half must be at least 64 KiB, because
+ * message ports acknowledge in steps of that size, so up to 64 KiB can look unsent indefinitely.
  */
 export const slowBytes: number = 128 * 1024
 
@@ -35,7 +34,7 @@ export class OutboundQueue {
   readonly #frames = new Queue<Uint8Array>()
   #bytes = 0
   #longest = 0
-  /** The sizes of the long messages that are on their way out. */
+  /** The sizes of the long messages that are being sent. */
   #leaving: Map<string, number> | undefined
   #cancelPoll: (() => void) | undefined
   #cancelLook: (() => void) | undefined
@@ -52,7 +51,7 @@ export class OutboundQueue {
     const before = this.#bytes
     if (this.waitingBytes() === 0) {
       this.#longest = 0
-      // Mostly nothing waits, and it is one frame.
+      // Fast path: a single frame and an empty queue.
       if (frames.length === 1) {
         this.connection.send(frames[0] as Uint8Array)
         return
@@ -115,7 +114,6 @@ export class OutboundQueue {
     return true
   }
 
-  /** Drops what waits. */
   clear(): void {
     this.#cancelPoll?.()
     this.#cancelLook?.()

@@ -1,7 +1,7 @@
 /**
  * The peers of a node instance: passes their events and messages to the node, and sends the node's messages to them.
  *
- * The node processes each event at its turn (`shell.ts`). `connections/` has the connections themselves.
+ * Events wait in the inbound queue of `shell.ts`. `links.ts` manages the connections themselves.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -29,19 +29,19 @@ interface Ended {
   readonly heardMs: number
 }
 
-/** What is known of a peer that is or was connected. */
+/** A peer that is or was connected. */
 interface Known {
   isClient: boolean
   /** Counts its connections that the node has not processed yet. Until then the node would use older permissions. */
   unmet: number
-  /** Stands for the fields and rows that one of the two does not receive, as the node knows them. */
+  /** A key for the fields and rows that are hidden on this connection. Syncing restarts when it changes. */
   view: string
   ended: Ended | undefined
 }
 
 /** How many disconnected peers are remembered. */
 const goneMax = 1000
-/** What stands around data in a message. */
+/** The allowance for the envelope of a message. */
 const aroundBytesMax = 1024 * 1024
 
 export class Peers implements LinkEvents, ShellPeers {
@@ -57,9 +57,7 @@ export class Peers implements LinkEvents, ShellPeers {
   /** Why a peer was refused last, or refused this store. */
   lastRefusal: string | undefined
   readonly #limits: Limits
-  /**
-   * The links of the last broadcast. Looking up a thousand of them takes longer than all else that is done for each.
-   */
+  /** Caches the links of the last broadcast. With a thousand peers, the lookups would dominate its cost. */
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
   #hasToldLong = false
@@ -73,7 +71,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   /**
-   * Starts all transports. If one fails, it stops the others and rejects with that error. It may then be called again.
+   * Starts all transports. If one fails, it stops the rest and rejects with that error. It may then be called again.
    */
   async start(): Promise<void> {
     const { options, random, onError, page } = this.host
@@ -97,7 +95,7 @@ export class Peers implements LinkEvents, ShellPeers {
     throw broken.reason
   }
 
-  /** Closes all connections until the next start. What was sent before still leaves. */
+  /** Closes all connections until the next start. Messages that were already sent are still delivered. */
   async pause(): Promise<void> {
     const stops = this.#stops
     this.#stops = []
@@ -168,7 +166,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   rejected(rejection: Extract<NodeEffect, { kind: 'rejected' }>): void {
-    // A client has no say about the data of its server.
+    // A client cannot reject the changes of its server.
     if (!this.known.get(rejection.peer)?.isClient) this.host.rejected(rejection)
   }
 
@@ -225,7 +223,7 @@ export class Peers implements LinkEvents, ShellPeers {
       if (event !== undefined) this.shell.inbound.push(event)
     } catch (error) {
       if (!(error instanceof NotLoadedError)) throw error
-      // The message keeps its place in the queue. The transport may reuse its buffer.
+      // The message keeps its position in the queue. It is copied, because the transport may reuse its buffer.
       const kept = new Uint8Array(bytes)
       this.shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
     }
@@ -257,9 +255,7 @@ export class Peers implements LinkEvents, ShellPeers {
     }
   }
 
-  /**
-   * Records the permissions of a connection. The node meets the peer again if the two sync other fields from now on.
-   */
+  /** Records the permissions of a connection. If they change the synced fields, the node sees a reconnection. */
   #follow(peer: LinkedPeer, isNew: boolean): void {
     const { plan, rights } = this.host
     const { inbound } = this.shell

@@ -1,26 +1,25 @@
 /**
- * Connections whose peers are not let in yet: how many may wait, and how much they may make this side hold.
+ * Limits the number and the memory of connections that are not authorized yet.
  *
- * Each has a small allowance of its own. What goes beyond it, such as long credentials, comes out of a budget that all
- * share.
+ * Each has a small allowance. Anything beyond it, such as long credentials, comes out of a shared budget.
  */
 import { FewMap } from '../few'
 
-/** Counts what one peer sends before it is let in. */
+/** Counts the bytes that one peer sends before it is authorized. */
 export interface Stranger {
-  /** A frame of so many bytes has come. Returns why it cannot stay; undefined if it can. */
+  /** Counts a received frame. Returns the reason to close the connection if it exceeds a limit. */
   readonly sent: (bytes: number) => string | undefined
-  /** The peer was let in, or its connection has closed. */
+  /** Called when the peer is accepted, or its connection closes. */
   readonly gone: () => void
 }
 
-/** What one stranger makes this side hold at most, but for the shared budget. */
+/** The allowance of one peer. */
 const ownBytesMax = 4096
-/** What all strangers together may make it hold beyond that. */
+/** The budget that all peers share beyond their allowances. */
 const sharedBytesMax = 2 * 1024 * 1024
-/** What a client may send after its hello. */
+/** The bytes that a client may send after its hello. */
 const laterBytesMax = 1024
-/** What a waiting frame takes beside its bytes, as measured. */
+/** The measured memory overhead of a queued frame. */
 const frameOverheadBytes = 200
 
 /** All peers that wait for authorization. O(1) for each connection and frame. */

@@ -1,9 +1,8 @@
 /**
- * Which connections of a store are refused, and why: for its status, for `synced`, and for the console where nobody
- * listens.
+ * Tracks the refused connections of a store, for its status, `synced` and `onRefused` or the console.
  *
- * A refused connection is tried again and again, so each reason is logged once. A connection that only ended, as when a
- * server restarts, is not refused. Changes that a server rejects are reported in the same way.
+ * A refused connection keeps retrying, so each reason is logged once. A connection that merely closed, as when a server
+ * restarts, is not refused. Changes that a server rejects are reported here too.
  */
 
 import { explained } from '../../core/base/error'
@@ -15,7 +14,6 @@ import type { StoreOptions } from '../options'
 import { type Clock, logWarning } from '../platform'
 import type { LinkEnd } from './link-events'
 
-/** What refusals need of a store. */
 export interface RefusalsHost {
   readonly clock: Clock
   /** If the application has a listener, nothing is logged. */
@@ -30,11 +28,11 @@ const acceptedMs = 2000
 /** How many connections and reasons are remembered. */
 const countMax = 100
 
-/** What earlier releases say when a connection ends and nobody was refused, and transports that pass no code. */
+/** The close reasons that are not refusals, for earlier releases and transports that pass no close code. */
 const endings =
   /^(closed|cut|forgotten|begins anew|restarting|a newer connection|the peer has stopped|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was (heard|received) for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
 
-/** Two stores have the name of one (`links.ts`). */
+/** Matches the reasons for a duplicate replica name (`links.ts`). */
 const isOfNames = /must not have one name|another node is called/
 
 interface Refused {
@@ -48,7 +46,7 @@ export class Refusals {
   /** The reasons of the connections that are refused now, by label. The same reference until it changes. */
   reasons: Readonly<Record<string, string>> = noneRefused
   readonly #refused = new FewMap<string, Refused>()
-  /** The open connections. One that was refused before is on trial, and has the function that cancels that. */
+  /** The open connections. A previously refused one has the cancel function of its `acceptedMs` timer. */
   readonly #open = new FewMap<Connection, (() => void) | undefined>()
   #loggedRefusals: FewSet<string> | undefined
   #loggedRejections: FewSet<string> | undefined
@@ -129,9 +127,7 @@ export class Refusals {
     )
   }
 
-  /**
-   * Returns why this store reaches nobody; undefined if a connection is open that is not refused, or none was refused.
-   */
+  /** Returns the latest refusal, unless the store has an open connection that is not refused. */
   problem(): string | undefined {
     const open = this.#open
     const refused = this.#refused
@@ -139,7 +135,7 @@ export class Refusals {
     return isReached ? undefined : [...refused.values()].at(-1)?.reason
   }
 
-  /** Returns true if it reaches nobody, and each of its servers has said that retrying is useless. */
+  /** Returns true if no connection is accepted, and every refusal is permanent. */
   isFinal(): boolean {
     return this.problem() !== undefined && [...this.#refused.values()].every(({ isFinal }) => isFinal)
   }
@@ -171,5 +167,5 @@ export const sentence = (reason: string): string => `${reason.replace(/\.$/, '')
 
 const labelOf = ({ label }: Connection): string => escapeControls(label)
 
-/** Reasons come from others: they must not forge lines of a log. */
+/** Reasons come from peers, which must not be able to forge log lines. */
 const shown = (text: string): string => escapeControls(text.slice(0, 300))

@@ -17,7 +17,9 @@ import type { Storage } from '../adapter'
 import { StorageError } from '../adapter'
 import type { Plan } from '../plan'
 
-/** Writes the data of this state, as one record for each class, with its ledger and its outbox. */
+/**
+ * Writes one record each for eventual and causal data, with the rejections (ledger) and the pending changes (outbox).
+ */
 export async function backup(plan: Plan, state: NodeState, parts: readonly Part[], into: Storage): Promise<void> {
   const records = classes.flatMap(of => {
     const { ledger, follower } = state.outbox[of]
@@ -34,7 +36,7 @@ export async function backup(plan: Plan, state: NodeState, parts: readonly Part[
     const texts = new Set([...(hasPages ? state.schema.stored : []), state.schema.own.text])
     records.unshift(...Array.from(texts, (text, i) => schemaRecord(i + 1, text)))
   }
-  // Who opens the copy must know what it lacks.
+  // A store that opens the backup must know which fields were hidden from this one.
   const { partial } = state
   if (partial.lacks.length > 0) records.push({ key: lacksRecord, value: encodeLacks(partial.lacks) })
   records.push(...parts.flatMap(part => part.backup?.(state) ?? []))

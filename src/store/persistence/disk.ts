@@ -1,15 +1,15 @@
 /**
- * The writes of an instance: gathered while one is under way, one at a time, until one fails.
+ * Batches the writes of a node instance. One write is in flight at a time, and later records wait for the next.
  *
- * A failed write ends the session of a storage, so after it nothing more is written and nothing is said to be saved.
- * Left out: the bytes, which are the node's; the disk, an adapter; and what comes after a failure (`supervisor.ts`).
+ * A failed write ends the storage session, so nothing is written or reported as saved after it. `open/supervisor.ts`
+ * then reopens the storage.
  */
 import { isReliedOn } from '../../node/members'
 import type { RecordChange, StorageSession } from '../adapter'
 
 /** Lets undo histories keep records beside the node's, in the same atomic writes. */
 export interface UndoRecords {
-  /** What the storage held when it was opened. */
+  /** The records at the time of opening. */
   readonly found: Pick<StorageSession, 'records' | 'damaged'>
   /** Adds to the next write, after which all that was put up to `token` is saved. */
   collect?: (changes: Map<string, Uint8Array | undefined>, token: number) => void
@@ -25,18 +25,18 @@ export interface DiskHost {
 
 type Changes = Map<string, Uint8Array | undefined>
 
-/** Writes to an open storage. Without one, a write is done at once: it is as safe as the process is. */
+/** Writes to an open storage. Without a storage, every write succeeds immediately. */
 export class Disk {
   declare collect?: NonNullable<UndoRecords['collect']>
   /** Why nothing is saved any more. */
   failure: string | undefined
-  /** Resolves when the write that is under way has ended, well or not. */
+  /** Resolves when the write in flight has succeeded or failed. */
   writing: Promise<void> | undefined
   #changes: Changes | undefined
   #token: number | undefined
-  /** What is in the write under way, and up to which token. */
+  /** The records of the write in flight, and its highest token. */
   #under: { readonly changes: Changes; readonly upTo: number } | undefined
-  /** What the last write will have, once it is being prepared. */
+  /** The records of the final write, while `closeNow` collects them. */
   #last: Changes | undefined
   #latest = 0
   /** True after a failure and after the last write. */
@@ -55,7 +55,7 @@ export class Disk {
     return this.found && (this as UndoRecords)
   }
 
-  /** Adds a record to the next write; undefined deletes it. `token` comes back with `saved`. */
+  /** Adds a record to the next write; undefined deletes it. `token` is a sequence number, later passed to `saved`. */
   put(key: string, value: Uint8Array | undefined, token: number): void {
     if (this.#isOver) return
     this.#token = this.#latest = token
@@ -78,7 +78,7 @@ export class Disk {
     this.flush()
   }
 
-  /** Starts to write what was put since the last write. Does nothing while one is under way. */
+  /** Starts writing the pending records, unless a write is in flight. */
   flush(): void {
     const { found } = this
     const token = this.#token
@@ -89,7 +89,7 @@ export class Disk {
       this.writing ??= this.#writeUpTo(found, token)
       return
     }
-    // The last write counts as done: a page that returns writes all that is not on the disk.
+    // The final write is assumed to succeed. A restored page rewrites whatever the disk lacks.
     if (last !== undefined) for (const [key, value] of this.#gathered()) last.set(key, value)
     this.#changes = this.#token = undefined
     this.node.saved(token)
@@ -106,7 +106,9 @@ export class Disk {
     await this.found?.close()
   }
 
-  /** Releases it before returning, if the storage can do that. All that `gather` puts is in one last write then. */
+  /**
+   * Releases the storage synchronously, if it supports that. All records that `gather` adds go into one final write.
+   */
   closeNow(gather: () => void): void {
     const { found } = this
     const under = this.#under
@@ -115,11 +117,11 @@ export class Disk {
       gather()
       return
     }
-    // Also what is under way: so this write is whole, whatever becomes of that one.
+    // Includes the write in flight, so the final write is complete even if that one fails.
     this.#last = new Map(under?.changes)
     if (under !== undefined) this.node.saved(under.upTo)
     this.flush()
-    // The node starts a class's next write only when the previous one is saved.
+    // The node starts its next write of eventual or causal data only when the previous one is saved.
     for (let done: number | undefined; done !== this.#latest; ) {
       done = this.#latest
       gather()
@@ -172,9 +174,8 @@ export const isUrgent = (key: string): boolean =>
 const nothing: Pick<StorageSession, 'records' | 'damaged'> = { records: /* @__PURE__ */ new Map(), damaged: [] }
 
 /**
- * What a node starts with. What members keep for each other is unreadable when it is damaged, never absent: a storage
- * tells of no write that was not done, so it was acknowledged, and who has forgotten that must not answer as if there
- * had been nothing.
+ * Returns the records for starting a node. A damaged record that other members rely on is passed as unreadable instead
+ * of absent. Its write was acknowledged, so the member must not answer as if it had never happened.
  */
 export function recordsOf(
   session: StorageSession | undefined,

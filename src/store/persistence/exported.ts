@@ -120,8 +120,8 @@ function split(bytes: Uint8Array, versionMax: number): readonly [Uint8Array, Uin
 }
 
 /**
- * Joins exported bytes, or makes what only they hold anew. Throws before anything is changed: `DecodeError` for what is
- * no export, another error for a fork, and for fields that this store can only read.
+ * Merges an export (`join`), or rewrites the data that only it has as new changes (`offer`). Throws before changing
+ * anything: `DecodeError` for invalid bytes, and other errors for a forked history or read-only fields.
  */
 export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' | 'offer'): void {
   context.assertOpen()
@@ -143,7 +143,7 @@ export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' |
     const all = exported?.entries.reduce((all, { delta }) => merge(plan[of], all, delta), version) ?? version
     return { of, version, exported, all }
   }) as [Part, Part]
-  // A fork in the second part, and what does not fit, is found before the first is joined.
+  // Checks both parts for forks and size limits before merging the first, so that the import is atomic.
   const { chains, seen } = shownOf(state, 'causal')
   if (how === 'join') {
     joinChains(chains, causal.all.chains, joinContexts(seen, causal.all.seen))
@@ -160,7 +160,7 @@ export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' |
     )
 }
 
-/** One class of an import. `all` is its version with the pending changes. */
+/** The eventual or the causal part of an import. `all` includes the pending changes. */
 interface Part {
   readonly of: DataClass
   readonly version: Delta<AnyCrdt>
@@ -168,7 +168,7 @@ interface Part {
   readonly all: Delta<AnyCrdt>
 }
 
-/** A store that has more fields than an export would take them for emptied. */
+/** Fields that were hidden from the exporting store would look deleted to a store that has them. */
 function checkFields(context: StoreContext, without: readonly string[]): void {
   const state = context.state()
   const lacksAll = classes
@@ -187,7 +187,7 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
   })
 }
 
-/** What it would change is only known from trying. */
+/** Only a trial merge shows which fields the import would change. */
 function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
   if (context.rights.readOnly.length === 0) return
   const replica = shownOf(context.state(), of)

@@ -1,7 +1,6 @@
 /**
- * The name of a store for which none was given: drawn once, and kept in its storage.
- *
- * Members, receipts and the ids of operations rely on it, so a storage that members use is not opened under a new one.
+ * A store without the option `replica` generates a name once, and saves it. Members, receipts and operation ids rely on
+ * the name, so a member's storage is never opened under a new one.
  */
 
 import { toBase64Url } from '../../codec/base64url'
@@ -15,7 +14,7 @@ import { textIn, textRecord } from './disk'
 /** The record that has the name, as UTF-8. Older releases leave it as it is. */
 const nameRecord = 'replica'
 
-/** Draws a name: 64 random bits in 11 characters. */
+/** Generates a name: 64 random bits in 11 characters. */
 export function newName(random: () => number): string {
   const bytes = new Uint8Array(8)
   putUint32(bytes, 0, random())
@@ -28,7 +27,7 @@ export function nameBeside(own: string, random: () => number): string {
   return `${own}~${random().toString(36)}`
 }
 
-/** Whether the store `own` may have this name: its own, or one of `nameBeside`. */
+/** Returns true if `name` is `own`, or a result of `nameBeside` for it. */
 export function isNameOf(name: string, own: string): boolean {
   return name === own || (name.startsWith(`${own}~`) && /^[\da-z]{1,7}$/.test(name.slice(own.length + 1)))
 }
@@ -38,13 +37,13 @@ export function storedName(session: StorageSession): string | undefined {
   return session.damaged.includes(nameRecord) ? undefined : textIn(session, nameRecord)
 }
 
-/** Keeps the name for the next start. If that fails, later writes fail as well, and the store says so. */
+/** Saves the name for the next start. A failure can be ignored, because later writes then fail and are reported. */
 export function keepName(session: StorageSession, name: string): void {
   if (storedName(session) === name) return
   session.write([textRecord(nameRecord, name)]).catch(() => {})
 }
 
-/** The members of a store that has been given none: itself, if nothing outlasts it and nobody can ever join it. */
+/** Returns the initial members. By default, a store without storage, peers and engines is its own sole member. */
 export function membersFor({ agreed }: Plan, options: StoreOptions, name: string): readonly string[] {
   const { members, storage, peers = [], engine } = options
   const isAlone = storage === undefined && peers.length === 0 && engine === undefined
@@ -52,7 +51,7 @@ export function membersFor({ agreed }: Plan, options: StoreOptions, name: string
 }
 
 /**
- * Refuses members that this store can neither reach nor be.
+ * Throws if the store needs members, but is not one and has no peers.
  *
  * @throws InvariantError `argument` when strong data could never be agreed on.
  */

@@ -16,7 +16,7 @@ export const roomKey = 'room'
 export interface OwnRoom {
   /** Undefined until the store has met a room. */
   readonly room: string | undefined
-  /** Adopts the room of a peer, unless that peer has no say. Call it only while `room` is undefined. */
+  /** Adopts a peer's room, except that a server ignores its clients. Call it only while `room` is undefined. */
   readonly adopt: (room: string, isFromClient: boolean) => void
 }
 

@@ -1,8 +1,4 @@
-/**
- * Page lifecycle and network events, from the browser or from a test.
- *
- * `page-lifecycle.ts` reacts to them for the store. Transports receive them as `NetworkEvent`.
- */
+/** Page lifecycle and network events, from the browser or from a test. */
 import type { NetworkEvent } from '../adapter'
 
 /**
@@ -21,7 +17,7 @@ export interface PageEvents {
   readonly subscribe: (listener: (event: PageEvent) => void) => () => void
 }
 
-/** What this needs of a window or a worker; Node has none of it. */
+/** The subset of a window or worker scope that is used here. Node has none of it. */
 export interface PageLike {
   readonly document?: { readonly visibilityState: string }
   addEventListener?(type: string, listener: (event: { readonly persisted?: boolean }) => void, isEarly?: boolean): void
@@ -75,7 +71,7 @@ function follow(page: PageLike, listener: (event: PageEvent) => void): () => voi
     },
   }
   const heard = Object.entries(page.document === undefined ? network : listeners)
-  // The document is told that it is frozen; a window hears of it only on the way there.
+  // `freeze` fires on the document and does not bubble, so the window sees it only in the capture phase.
   const isEarly = (type: string): boolean => type === 'freeze'
   for (const [type, hear] of heard) page.addEventListener?.(type, hear, isEarly(type))
   return () => {

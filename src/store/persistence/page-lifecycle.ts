@@ -1,10 +1,7 @@
 /**
- * A store in a page that is closed, left, and perhaps restored from the back/forward cache.
- *
- * When the page goes, the store says goodbye, sends and saves what is pending, and closes its connections and its
- * storage: browsers keep no page for its return that holds a WebSocket, a channel, a lock or a database, and another
- * tab can take the storage. When the page is restored, the store opens all that again. Left out: workers, which are not
- * told that their page goes.
+ * When the user leaves a page, its store removes its presence, sends and saves pending changes, and closes its
+ * connections and storage. An open WebSocket, channel, lock or database would block the back/forward cache, and another
+ * tab may need the storage. A restored page reopens them all. Workers receive no such events.
  */
 
 import type { NodeRequest } from '../../node/node-event'
@@ -12,17 +9,16 @@ import type { NodeInstance } from '../context'
 import { saved } from '../node-instance'
 import type { PageEvents } from './page-events'
 
-/** What this needs of the supervisor. */
 export interface PageHost {
   /** True while the page is hidden, perhaps for good. Nothing is opened then. */
   isAway: boolean
   /** Undefined before the first one has started. */
   readonly instance: NodeInstance | undefined
-  /** Runs it once the change of instances is over that is under way. */
+  /** Runs `run` after any restart of the node that is in progress. */
   readonly enqueue: (run: () => Promise<void>) => void
-  /** Waits no longer for a storage that another tab holds. */
+  /** Stops waiting for a storage that another tab holds. */
   readonly stopWaiting: () => void
-  /** Takes the storage again, and connects. */
+  /** Reopens the storage, and reconnects. */
   readonly goOn: () => Promise<void>
 }
 
@@ -44,17 +40,16 @@ export function followPage(page: PageEvents, host: PageHost): () => void {
     const isLeaving = event === 'hide' && !isAway
     if (isLeaving) {
       host.isAway = true
-      // At once: there may be no later.
+      // This is synchronous, because the page may never run again.
       withdrawn = instance?.shell.resumeRequests() ?? []
       instance?.shell.quit()
       void instance?.peers.pause()
-      // The last write counts as done when it is asked for, which others must not be told.
+      // The final write is only assumed to succeed, so it must not be acknowledged to peers.
       instance?.peers.mute()
       host.enqueue(letGo)
     }
     if (isLeaving || (event === 'freeze' && isAway)) {
-      // Perhaps nothing runs after this event: what is not written would be lost, and a lock would stay with a page
-      // that may return.
+      // This may be the last code to run. Unwritten data would be lost, and the frozen page would keep the lock.
       host.stopWaiting()
       instance?.disk.closeNow(() => instance.shell.write())
     } else if (event === 'show' && isAway) {

@@ -14,7 +14,7 @@ import { labelOf, type Plan } from '../plan'
 import type { StorageStatus } from '../status/status'
 
 /**
- * Returns undefined if all changes are on disk.
+ * Returns the error that a closing store reports for unsaved changes, or undefined if there are none.
  *
  * @param elsewhere the dots of each class that other stores had before the connections closed.
  */
@@ -31,7 +31,7 @@ export function unsavedError(
   for (const [i, of] of classes.entries()) {
     const replica = shownOf(state, of)
     const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[i] as CausalContext)
-    // What is in memory counts as saved for the node, so without a storage only what other stores have is safe.
+    // Without a storage the node treats everything as saved, but only changes that other stores have are safe.
     const missing = subtractContexts(
       replica.seen,
       disk.found === undefined || storage.kind === 'waiting' ? known : savedOf(state, of),

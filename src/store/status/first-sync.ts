@@ -17,7 +17,7 @@ export interface FirstSync {
   readonly isDone: boolean
 }
 
-/** What a peer had of a class of data, and how much of it was missing when this replica had `seen`. */
+/** The changes that a peer had, and how many of them were missing when this replica had `seen`. */
 interface Wanted {
   readonly had: CausalContext
   readonly seen: CausalContext | undefined
@@ -53,7 +53,7 @@ export class FirstSyncWatch {
   #next(state: NodeState, read: string | undefined): FirstSync {
     const last = this.#last
     if (read !== undefined) return { from: read, missing: 0, isDone: true }
-    // A follower moves on to its next upstream.
+    // A client follows whichever peer currently connects it to the server.
     const from = awaitsServer(state) || last.from === undefined ? (this.#firstHeard(state) ?? last.from) : last.from
     if (from === undefined) return last
     this.#wanted ??= {}
@@ -66,7 +66,7 @@ export class FirstSyncWatch {
       // A peer that has restarted may have lost writes, which would never arrive.
       const isKept = before && (peer?.heardMs === undefined || contextLeq(before.had, peer.seen))
       const had = isKept ? before.had : (peer?.seen ?? emptyContext())
-      // There are many looks for each message that arrives.
+      // Cached, because this runs many times for each incoming message.
       const now =
         isKept && before.seen === seen ? before : { had, seen, missing: countDots(subtractContexts(had, seen)) }
       this.#wanted[of] = now
@@ -76,7 +76,7 @@ export class FirstSyncWatch {
     return isSame ? last : { from, missing, isDone: missing === 0 }
   }
 
-  /** The first peer that has said of all classes what it has. */
+  /** Returns the first peer that has reported its version of all synced data. */
   #firstHeard(state: NodeState): string | undefined {
     const isHeard = (name: string) => this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
     // Another tab does not count as the server, unless it reaches that.

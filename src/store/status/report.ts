@@ -1,8 +1,4 @@
-/**
- * Makes the status of a store from what its node and its disk know.
- *
- * Left out: telling anybody (`watchers.ts`). Nothing is computed before somebody asks for the first time.
- */
+/** Computes the status of a store from its node, connections and disk. Nothing is computed before the first request. */
 
 import { contextLeq, countDots, joinContexts } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../../node/node-message'
@@ -20,7 +16,6 @@ import { versionsOf } from '../versions'
 import type { FirstSync } from './first-sync'
 import type { FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
 
-/** What a status is made from. */
 export interface ReportSource extends StoreContext {
   readonly supervisor: { readonly storage: () => StorageStatus }
   readonly engines: StoreEngines | undefined
@@ -29,19 +24,20 @@ export interface ReportSource extends StoreContext {
 
 /** A status, kept up to date. */
 export interface Report {
-  /** The status; the same reference until something is another; of when a peer was heard ten seconds count. */
+  /**
+   * Returns the same object until something changes. A peer's `heardMs` changes only in steps of ten seconds or more.
+   */
   readonly status: () => StoreStatus
-  /** Notes at which versions everything was saved, or synced. */
+  /** Records the latest fully saved and fully synced states. */
   readonly settle: () => void
 }
 
-/** The newest version of a class that was saved as a whole, and that a peer had as a whole. */
+/** The latest state of eventual or causal data that was fully saved, and the latest that a peer fully had. */
 interface Marks {
   saved?: StructState
   synced?: StructState
 }
 
-/** Follows a store. */
 export function report(source: ReportSource): Report {
   const marks: { readonly [Of in DataClass]: Marks } = { eventual: {}, causal: {} }
   let last: StoreStatus | undefined
@@ -64,9 +60,8 @@ export function report(source: ReportSource): Report {
 }
 
 /**
- * The first word of a peer makes a new status; after that one is worth it only now and then. Measured from what was
- * said last, not in fixed steps: two clocks are never read at the same moment, and a peer heard at the edge of a step
- * would be another with each look.
+ * Keeps the reported time until it is ten seconds off, so that not every message changes the status. Rounding would not
+ * work: the time is derived from two clocks, so it would flicker at a rounding boundary.
  */
 function coarse(heardMs: number, saidMs: number | undefined): number {
   return saidMs !== undefined && Math.abs(heardMs - saidMs) < 10_000 ? saidMs : heardMs
@@ -173,7 +168,7 @@ function peersOf(
         {
           isConnected: peers.names.has(name),
           ended: end?.reason,
-          // Of a peer that the node has not met yet nothing is known, so it may lack everything.
+          // A peer that has not reported its version yet may lack everything.
           behind: behind === undefined ? writesIn(state) : sumOf(behind),
           isSlow: link?.outbound.isSlow ?? false,
           ahead: sumOf(ahead),

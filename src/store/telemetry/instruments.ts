@@ -1,14 +1,11 @@
 /**
- * The instruments of OpenTelemetry that stores write to, with their names and units; the documentation prints this
- * table.
+ * The OpenTelemetry instruments of stores, with their names and units. The documentation is generated from this table.
  *
- * What OpenTelemetry has a name for is called so (`db.*`, `network.io.direction`, `error.type`); all else begins with
- * `meldkit.`. Engine calls have a histogram of their own and not `db.client.operation.duration`, which clients of
- * databases write themselves.
+ * Names follow the semantic conventions where those exist (`db.*`, `network.io.direction`, `error.type`), and otherwise
+ * start with `meldkit.`. Engine calls do not use `db.client.operation.duration`, which database clients already record.
  */
 import type { Meter } from '@opentelemetry/api'
 
-/** What an instrument counts or measures, and what tells its series apart. */
 export interface InstrumentFacts {
   readonly kind: 'counter' | 'histogram' | 'gauge'
   readonly unit: string

@@ -63,7 +63,10 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
 
   const stores = new Set<() => StoreStatus>()
 
-  /** Of all stores together: names of stores are as many as there are tabs, and each would be a series for ever. */
+  /**
+   * Aggregates over all stores. Each tab has its own store name, so a series per store would have unbounded
+   * cardinality.
+   */
   function observe(result: BatchObservableResult): void {
     const all = [...stores].flatMap(status => Object.values(status().peers))
     const connected = all.filter(({ isConnected }) => isConnected)
@@ -114,7 +117,7 @@ const attributesOf = ({ data, guarantee }: ObservedData): Attributes => ({
   'meldkit.guarantee': guarantee,
 })
 
-/** An engine calls itself by its system first; PostgreSQL has another name in the conventions. */
+/** An engine's label starts with its system. The semantic conventions spell PostgreSQL differently. */
 function systemOf(label: string): string {
   const [name = ''] = label.toLowerCase().split(' ')
   return name === 'postgres' ? 'postgresql' : name
@@ -128,7 +131,7 @@ interface Measure {
   readonly attributes: Attributes
 }
 
-/** Runs it in a span of its own, and notes how long it took and what came of it. */
+/** Calls `run` in a new span, and records its duration and outcome. */
 function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, run: () => Promise<T>): Promise<T> {
   return tracer.startActiveSpan(title, { kind, attributes }, async span => {
     // The clock of stores counts whole milliseconds, and most calls take less.
@@ -141,7 +144,7 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
     } catch (error) {
       const name = error instanceof Error ? error.name : 'unknown'
       ending = { 'error.type': name }
-      // Its message may show values of data.
+      // The error message may contain user data.
       span.setStatus({ code: api.SpanStatusCode.ERROR, message: name })
       throw error
     } finally {
@@ -151,10 +154,7 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
   })
 }
 
-/**
- * What came of it, if it was an outcome. Only what is not `ok` has a type of error; its reason may show names and
- * values, and is not told.
- */
+/** Returns the attributes of an outcome. Its reason is omitted, because it may contain user data. */
 function endingOf(result: unknown, span: Span): Attributes {
   const { kind } = (typeof result === 'object' && result !== null ? result : {}) as { readonly kind?: unknown }
   if (kind !== 'failed' && kind !== 'unknown') return kind === 'ok' ? { 'meldkit.outcome': 'ok' } : {}
