@@ -1,6 +1,4 @@
-/**
- * Asks the application about a client, and checks its answer.
- */
+/** Calls the application's `authorize` for a client, and validates the result. */
 
 import { isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
@@ -10,7 +8,7 @@ import { features } from '../store/features'
 import type { Plan } from '../store/plan'
 import type { RoomPermissions, RoomRequest, RoomServerOptions } from './options'
 
-/** What a client may do, and until when. */
+/** A client's permissions and their expiry. */
 export interface Ticket {
   readonly permissions: Permissions
   /** Milliseconds since 1970; undefined if it does not expire. */
@@ -22,7 +20,7 @@ export interface Ticket {
 /** The members of a room never change, so no client has that permission. */
 const fullAccess: Ticket = { permissions: { write: true, strong: true } }
 
-/** Earlier times are seconds by mistake, such as `exp` of a token. */
+/** An earlier time was probably given in seconds, like the `exp` of a token. */
 const year2001 = 1e12
 
 /** Rejects with what `authorize` throws, and with an `InvariantError` for an answer that makes no sense. */

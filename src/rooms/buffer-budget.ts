@@ -12,7 +12,7 @@ import type { Admitted, Holding } from './room'
 export interface BufferHost {
   readonly bytesMax: number
   readonly clock: Clock
-  /** Returns the holdings of each room. */
+  /** Returns the buffer sizes of each room's connections. */
   readonly holdings: () => Iterable<readonly [room: string, holdings: readonly Holding[]]>
   readonly refuse: (room: string, connection: Admitted, reason: string) => void
 }
@@ -34,7 +34,7 @@ export function bufferBudget({ bytesMax, clock, holdings, refuse }: BufferHost):
   let received = 0
   let isPlanned = false
 
-  /** Returns the holders that stay. */
+  /** Disconnects holders until the total fits, and returns the remaining ones. */
   function shed(holders: readonly Holder[], sizeOf: (holder: Holder) => number, most: number, keeps: number): Holder[] {
     let bytes = holders.reduce((sum, holder) => sum + sizeOf(holder), 0)
     const left = [...holders]

@@ -1,10 +1,10 @@
 /**
- * The rooms that have work left: feeds that may be behind, or follow-ups. A room registers before the write that causes
- * the work.
+ * Tracks the rooms with unfinished work: feeds that may be behind, or follow-ups of actions. A room registers before
+ * the write that causes the work.
  *
- * Each process looks for entries that nobody works on, as after a crash or an outage of a feed, and opens those rooms.
- * An entry is the room, the id of a process and a number, separated by spaces. One for follow-ups ends with the time to
- * open the room.
+ * Each process scans for abandoned entries, as after a crash or an outage of a feed, and opens those rooms. An entry
+ * consists of the room, a process id and a number, separated by spaces. One for follow-ups ends with the time to open
+ * the room.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -35,7 +35,7 @@ export interface DueRooms {
   readonly register: (room: string, work: Work) => Registration
   /** Opens a room until its feeds have caught up or failed. Resolves to true if they have nothing more to deliver. */
   readonly wake: (room: string) => Promise<boolean>
-  /** Returns the number of entries for feeds that the last look has left behind. */
+  /** Returns the number of feed entries that the last scan could not finish. */
   readonly waiting: () => number
   readonly start: () => void
   readonly stop: () => void
@@ -43,9 +43,9 @@ export interface DueRooms {
 
 const lookMs = 10_000
 const retryMs = 1000
-/** So many rooms are opened at once. */
+/** The maximum number of rooms that are opened concurrently. */
 const wakesMax = 8
-/** The process of an entry that waits only for its time. */
+/** The process id of a scheduled entry, which any process may take. */
 const nobody = '-'
 
 export function dueRooms({ entries, registry, clock, lanes, does, processes, onError }: DueHost): DueRooms {
@@ -57,7 +57,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
 
   /** Resolves to true if the entry that has caused this is no longer needed. */
   async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
-    // No generation is empty, so a deleted room stays deleted.
+    // The empty identity matches no room, so a deleted room is not created again.
     const held = await registry.hold(room, { identity: '' })
     const { feeds, followUps, opened, identity } = held.room
     try {
@@ -72,7 +72,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     }
   }
 
-  /** Resolves to the time of the next entry. */
+  /** Opens the rooms that are due. Resolves to the time of the next scheduled entry. */
   async function look(): Promise<number> {
     const alive = new Map([self, nobody].map(process => [process, Promise.resolve(false)]))
     const nowMs = clock.wallMs()

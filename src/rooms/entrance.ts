@@ -1,6 +1,6 @@
 /**
- * The listener of a server of rooms: it finds the room in each URL, and tells clients from connections that another
- * process forwards.
+ * The WebSocket listener of a room server. It finds the room in each URL, and distinguishes clients from forwarded
+ * connections.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'

@@ -1,6 +1,4 @@
-/**
- * What `open(room)` returns in a cluster: a store that is a trusted client of the room, wherever that is and moves to.
- */
+/** Client. */
 
 import { highestOf } from '../clocks/causal-context'
 import { operationId } from '../core/base/operation-id'
@@ -25,7 +23,10 @@ const retryMs = 200
 /** How long opening may take. */
 const deadline = 15_000
 
-/** Resolves once the store has the room's content. */
+/**
+ * Opens a trusted client of a room, which follows the room between the processes of a cluster. Resolves once it has
+ * synced.
+ */
 export async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string): Promise<Opened> {
   // Errors of the engine are thrown here, not only reported.
   const held = await lobby.registry.hold(room)
@@ -54,7 +55,7 @@ export async function hasSaved({ store, context }: Opened): Promise<boolean> {
   return (await Promise.all(outcomes)).every(({ kind }) => kind === 'ok')
 }
 
-/** Keeps one connection to the lobby of this process. */
+/** Keeps one in-process connection to this server. */
 function innerTransport(lobby: Lobby, room: string): Transport {
   return {
     label: `room ${room}`,

@@ -35,7 +35,7 @@ import type { Loaded, RoomSession } from './saved-storage'
 import { openSession } from './storages'
 import { ignore, sleep, within } from './waiting'
 
-/** What all rooms of one schema share. */
+/** The configuration that all rooms of one schema share. */
 export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' | 'onClose'> {
   readonly schema: Schema
   readonly options: StoreOptions
@@ -53,7 +53,7 @@ export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' 
   readonly refused: (room: string, reason: string, cause: 'invalid' | 'memory') => void
   /** Called before a deleted room is created again. */
   readonly revived?: (room: string) => Promise<void>
-  /** Called with the inside of each room that has opened. */
+  /** Called with the store and context of each room that has opened. */
   readonly watch?: (opened: Opened) => void
 }
 
@@ -68,8 +68,8 @@ export async function openRoom(
   const session = await openSession(storage, kind.clock)
   try {
     const stored = identityIn(session.records)
-    // A server that has lost its disk learns the generation from its first client. The store refuses the data of
-    // another room.
+    // A server that has lost its disk learns the generation (a suffix that changes when a room is deleted) from its
+    // first client. The store refuses the data of another room.
     const identity = [stored ?? wanted].find(each => each !== undefined && roomNameIn(each) === name) ?? name
     const isDeleted = isTombstone(session.records) && session.exported === undefined
     const isRefused = isDeleted && wanted !== undefined && wanted !== identity
@@ -212,7 +212,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   async read(): Promise<Loaded> {
     const { shell, disk } = this.opened.context.currentNode()
-    // A busy room is never idle. Its write under way and the next one hold all that came before.
+    // A busy room is never idle, so wait for two writes only: the running one and the next cover all earlier changes.
     await this.rush(async () => {
       for (const _ of [1, 2]) {
         shell.write()

@@ -27,7 +27,7 @@ export interface LogReader {
   position: EnginePosition | undefined
   /** The messages and bytes since the last snapshot, and the size of that. */
   tail: { readonly messages: number; readonly bytes: number; readonly snapshotBytes: number }
-  /** Why the stream cannot be read on. */
+  /** The error that has stopped the reading. */
   problem: Error | undefined
   /** True if that is because the engine no longer has the message that was read last. */
   hasGap: boolean
@@ -40,7 +40,7 @@ export interface LogReader {
   readonly stop: () => void
 }
 
-/** How long a snapshot may take, or all that follows it. */
+/** The timeout for a snapshot, and for reading the messages after it. */
 export const loadMs = 60_000
 /** How long a stream is followed after the last wait. */
 const lingerMs = 5000

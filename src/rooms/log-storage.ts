@@ -14,11 +14,10 @@ import { encodeEntry, encodeSnapshot, entriesOf, type LogEntry, type Owner } fro
 import type { RoomSession } from './saved-storage'
 import { ignore, sleep, within } from './waiting'
 
-/** What a claim needs. */
 export interface Claim extends LogSource {
   /** Returns the key and address for the next claim. */
   readonly next: () => Owner
-  /** The key of an owner that is known to have gone, or empty. */
+  /** The key of an owner that is known to have left, or an empty string. */
   readonly replaces: string
   /** Resolves to true once an owner has handed the room over or is dead, and to false if it keeps the room. */
   readonly mayReplace: (owner: Owner) => Promise<boolean>
@@ -39,7 +38,7 @@ const retryMs = 250
 /** A snapshot is due after so many messages, or so many bytes and at least its own size. */
 const snapshotMessages = 500
 const snapshotBytes = 256 * 1024
-/** How many owners in a row are replaced. */
+/** A claim gives up after trying to replace this many owners. */
 const attemptsMax = 5
 
 /** A claim that has won. */

@@ -49,7 +49,7 @@ const exists = ({ records, exported }: Loaded): boolean => !isEmpty(records) || 
 
 const newIdentity = (room: string): string => room + generationMark + randomBytes(6).toString('hex')
 
-/** Leaves out the records that describe one place of a room, and not its data. */
+/** Omits the revision and the feed journals, which belong to one stored copy of a room. */
 const portable = (records: Records): Records =>
   new Map([...records].filter(([key]) => key !== revisionKey && !key.startsWith(feedPrefix)))
 

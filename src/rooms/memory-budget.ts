@@ -1,9 +1,9 @@
 /**
- * Bounds the memory of all rooms of a server together.
+ * Bounds the memory of a server: that of all its rooms, and that of its connection buffers.
  *
- * Above the budget, no client opens another room, and large changes are rejected. Small changes may use a reserve, so
- * that one greedy writer does not cost others what they type. A room that grows beyond the reserve loses its clients,
- * whose changes wait for later.
+ * Above the budget for rooms, no client opens another room, and large changes are rejected. Small changes may use a
+ * reserve, so that one greedy writer does not make other users lose their typing. A room that grows beyond the reserve
+ * disconnects its clients, whose changes stay pending.
  */
 
 import { getHeapStatistics } from 'node:v8'

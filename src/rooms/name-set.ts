@@ -1,4 +1,4 @@
-/** A set of names that a server keeps in a room of its own, so it works with every storage and across processes. */
+/** Names. */
 
 import { eventual } from '../schema/fields/eventual'
 import { StorageError } from '../store/adapter'
@@ -11,6 +11,8 @@ export const nameSetSchema = () => ({ names: eventual(addWinsSet<string>()) })
 type Names = Store<ReturnType<typeof nameSetSchema>>['names']
 
 /**
+ * A set of names that a server keeps in an internal room, so that it works with every storage and across processes.
+ *
  * `add` and `remove` resolve once the change is saved. With `isFresh`, a call first receives all that other processes
  * have saved.
  */
@@ -22,7 +24,7 @@ export interface NameSet {
 }
 
 const saveMs = 15_000
-/** The answer to a change follows all earlier changes. This name is added for that answer alone. */
+/** A dummy name. Adding it forces a round trip, whose answer arrives after all earlier changes. */
 const probe = ''
 
 /** The room is opened on first use, and stays open. @param isShared true if other processes change it too. */

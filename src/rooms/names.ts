@@ -2,7 +2,7 @@
 
 import { invariant, show } from '../core/base/error'
 
-/** What the name of a room may be. It is safe as a file name, and as a key in a database. */
+/** Describes a valid room name. It is safe as a file name, and as a key in a database. */
 export const roomNameForm = 'A room name has 1 to 128 letters, digits, "_", "-" and ".", and no "." at either end'
 
 export function isRoomName(name: unknown): boolean {

@@ -1,4 +1,4 @@
-/** The options of a room server. `check-options.ts` validates them. */
+/** The options of a room server, and their validation. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'

@@ -35,7 +35,7 @@ export interface RateLimits {
 /** Below these rates, heartbeats or a single frame would take longer than a connection may be silent. */
 export const ratesMin: Required<RateLimit> = { messages: 5, bytes: 16_384 }
 
-/** Books a frame, and returns the milliseconds that it has to wait. */
+/** Charges a frame to the bucket, and returns the milliseconds that it has to wait. */
 type Bucket = (bytes: number) => number
 
 export interface Limiter {
@@ -80,8 +80,8 @@ function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Cl
 export class Throttle {
   private readonly frames = new Queue<Uint8Array>()
   /**
-   * How many buckets the first frame has passed. It books the room's only after the user's, so one user cannot run up
-   * its debt.
+   * The number of buckets that the first frame has passed. The room is charged only after the user, so one user cannot
+   * exhaust its rate.
    */
   private passed = 0
   private cancel: (() => void) | undefined = undefined

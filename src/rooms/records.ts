@@ -1,8 +1,8 @@
 /**
- * The records of a storage as bytes.
+ * The records of a room's storage, and their encoding.
  *
  * Format: a checksum (4 bytes); then, as in `node/wire/blobs.ts`, the count, and for each record its key, whether it
- * has a value, and the value. What `save` receives starts with `MR` and the version 1 before that.
+ * has a value, and the value. The bytes for `save` are prefixed with `MR` and the version 1.
  */
 
 import { concatBytes } from '../codec/byte-values'
@@ -65,7 +65,7 @@ export const revisionIn = (records: ReadonlyMap<string, Uint8Array>): number =>
 
 export const revisionRecord = (revision: number): RecordChange => textRecord(revisionKey, String(revision))
 
-/** Returns the name of a room with its generation, as its clients remember it. */
+/** Returns the name of a room with its generation, a suffix that changes each time the room is deleted. */
 export const identityIn = (records: ReadonlyMap<string, Uint8Array>): string | undefined => textOf(records, roomKey)
 
 /** Returns true if a room was never saved, or is deleted. */

@@ -1,6 +1,6 @@
 /** The entry of an open room in `due.ts`. This file has types only. */
 
-/** Keeps a room among the due ones. */
+/** An entry in the list of rooms with unfinished work (`due.ts`). */
 export interface Registration {
   /** Resolves once it is saved. */
   readonly saved: Promise<void>

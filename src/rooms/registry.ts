@@ -8,7 +8,6 @@ import { InvariantError } from '../core/base/error'
 import type { Clock } from '../store/platform'
 import { ignore } from './waiting'
 
-/** What the registry needs of a room. */
 export interface Closable {
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */
   readonly save: () => Promise<boolean>
@@ -29,12 +28,12 @@ export interface Held<Room> {
   readonly evict: () => Promise<void>
 }
 
-/** The user for whom a room is opened. */
+/** Describes the caller that opens a room. */
 export interface Opener {
   readonly isClient?: boolean
   /** True if the room must be in this process. Its owner then hands it over. */
   readonly isForced?: boolean
-  /** The room and generation that its data belongs to. Another deleted room is not created again for it. */
+  /** The room and generation that the caller's data belongs to. If it differs, a deleted room is not created again. */
   readonly identity?: string | undefined
 }
 
@@ -45,9 +44,9 @@ export interface Registry<Room> {
   readonly all: () => readonly (readonly [name: string, held: Held<Room>])[]
   /** Drains and closes a room, if it is open. */
   readonly retire: (name: string) => Promise<void>
-  /** Runs `work` while nobody can open or close a room. It receives the room if that is open. */
+  /** Runs `work` while the room cannot be opened or closed. It receives the room if that is open. */
   readonly reading: <T>(name: string, work: (room: Room | undefined) => Promise<T>) => Promise<T>
-  /** Closes a room, and runs `work` before anybody can open it again. */
+  /** Closes a room, and runs `work` before it can be opened again. */
   readonly alone: <T>(name: string, work: () => Promise<T>) => Promise<T>
   /** Closes the rooms without users now. */
   readonly closeUnused: () => void
@@ -66,7 +65,7 @@ const retryMs = 1000
 
 export function registry<Room extends Closable>(options: RegistryOptions<Room>): Registry<Room> {
   const entries = new Map<string, Entry<Room>>()
-  /** The end of the last work on each name that must have the room to itself. */
+  /** The queues of exclusive work, by room. */
   const locks = new Map<string, Promise<void>>()
   let isClosed = false
 
@@ -126,7 +125,7 @@ class Entry<Room extends Closable> implements Held<Room> {
   closing: Promise<void> | undefined = undefined
   private opening: Promise<void> | undefined
   private users = 0
-  /** Identifies the current time without users, and ends its timer. */
+  /** Cancels the idle timer. Its identity also distinguishes one idle period from the next. */
   private cancelIdle: (() => void) | undefined = undefined
   private isHurried = false
 

@@ -23,7 +23,7 @@ export interface DiskOwner {
 export class RoomDisk implements Storage {
   readonly label: string
   private isFirst = true
-  /** The end of the steps that wait. Undefined if none does, so that a write starts at once. */
+  /** The tail of the queued steps. Undefined if there are none, so that a write starts at once. */
   private turn: Promise<void> | undefined = undefined
   private held: Signal | undefined = undefined
 

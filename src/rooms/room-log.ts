@@ -1,9 +1,9 @@
 /**
- * What the stream of a room in an engine holds, and what follows from it. Every process reads the same order, so all
- * agree on the owner.
+ * The entries of a room's stream in an engine, and the state that they produce. All processes read the same order, so
+ * they agree on the owner.
  *
- * A claim wins if the room has no owner, or the one that it names. Only the writes of the current owner count, each
- * once. So a process that was taken for dead cannot write any more, whether it knows that or not.
+ * A claim wins if the room has no owner, or if it names the current one. Only the current owner's writes count, each
+ * once. This fences off a process that was wrongly declared dead.
  */
 
 import {
@@ -50,7 +50,7 @@ export interface LogState {
 
 const kinds = ['claim', 'release', 'write'] as const
 const [entryMark, snapshotMark] = [0x4d4c01, 0x4d5301]
-/** The most that stands around the bytes of a write. */
+/** The maximum overhead of a write entry. */
 const entryHeadBytes = 128
 
 export const emptyLog = (): LogState => ({ owner: undefined, number: 0, parts: [], records: new Map() })

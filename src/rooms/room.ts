@@ -34,7 +34,7 @@ export interface Room extends Closable {
   readonly draining?: Promise<void> | undefined
   readonly feeds?: RoomFeeds | undefined
   readonly followUps?: RoomFollowUps | undefined
-  /** Returns true if it has to be opened again: its store is closed, or its owner is gone. */
+  /** Returns true if it has to be opened again: its store is closed, or its owner is unavailable. */
   readonly isGone: () => boolean
   /** Connects a client whose hello is still to come. Resolves to undefined if that has failed. */
   readonly connect: (connection: Admitted) => Promise<ConnectionHandlers | undefined>

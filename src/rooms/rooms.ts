@@ -1,6 +1,4 @@
-/**
- * Assembles a server of rooms: the entrance, the lobby, the registry, and with an engine the cluster.
- */
+/** Assembles a room server: the listener, the admission of clients, the open rooms, and with an engine the cluster. */
 
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
@@ -43,7 +41,7 @@ import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
 import { endsWithin, within } from './waiting'
 
-/** The parts of a server that use sockets. `meldkit/testing` has an entrance of its own, and so needs no `ws`. */
+/** The parts of a server that use sockets. `meldkit/testing` replaces them, and so needs no `ws`. */
 interface Sockets {
   readonly openEntrance: typeof openEntrance
   readonly cluster?: typeof cluster
@@ -88,7 +86,7 @@ export async function serve<S>(
     }
   }
 
-  // 1. What each room gets.
+  // 1. Configure the stores of the rooms.
   const memory = memoryOf(options)
   const budget = memoryBudget({
     bytesMax: memory.bytesMax,
@@ -111,7 +109,7 @@ export async function serve<S>(
   const kindOf = (name: string): RoomKind =>
     isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? shelves : lists
 
-  // 2. The open rooms, and the way of a client to them.
+  // 2. Open rooms on demand, and connect clients to them.
   let processes: Cluster | undefined
   const open: Registry<Room> = registry({
     clock,
@@ -157,7 +155,7 @@ export async function serve<S>(
       retire: open.retire,
     })
 
-  // 3. What the server itself does with rooms.
+  // 3. Start the server's own work on rooms.
   const backend = processes ?? own
   const stores = serverStores(lobby, kindOf, processes !== undefined)
   const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)

@@ -33,7 +33,7 @@ export interface RoomSession extends StorageSession {
   /** The export that the room starts with, until `imported` is called. */
   readonly exported?: Uint8Array | undefined
   readonly imported?: () => void
-  /** Does not delay writes until `work` has ended. */
+  /** Saves without the batching delay while `work` runs. */
   readonly rush?: (work: () => Promise<void>) => Promise<void>
   /** Drops the earlier writes that the storage still keeps. */
   readonly purge?: () => Promise<void>
@@ -73,7 +73,7 @@ class KeptRecords implements Storage, RoomSession {
 
 const none: readonly string[] = []
 
-/** What `load` has returned: the records of a room, or an export to start from. */
+/** The decoded result of `load`: the records of a room, or an export to start from. */
 export interface Loaded {
   readonly records: Records
   readonly exported?: Uint8Array | undefined
@@ -165,9 +165,7 @@ class SavedRecords extends KeptRecords {
     await work().finally(() => this.rushing--)
   }
 
-  /**
-   * The store has waited for its writes. A save that is still under way must not overtake those of the next opening.
-   */
+  /** Waits for a running save, which could otherwise overwrite those of the reopened room. */
   override async close(): Promise<void> {
     this.isClosed = true
     this.hurry()

@@ -20,7 +20,7 @@ export interface ServerStores {
   readonly close: () => Promise<void>
 }
 
-/** A store, and how its holder is done with it. */
+/** A store that the caller must release. */
 export interface Lent {
   readonly opened: Opened
   /** Resolves to false if its changes could not be saved. */
@@ -33,7 +33,7 @@ const saveMs = 15_000
 
 const contexts = /* @__PURE__ */ new WeakMap<object, StoreContext>()
 
-/** Returns the inside of a store from `open`. */
+/** Returns the context of a store from `open`. */
 export const contextOf = (store: object): StoreContext => contexts.get(store) as StoreContext
 
 /** @param isCluster true if a room may be in another process, or move there. */

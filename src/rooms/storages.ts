@@ -1,7 +1,4 @@
-/**
- * The places where a server keeps its rooms: in memory, in a storage, or through `load` and `save`. `cluster/` has the
- * fourth, an engine.
- */
+/** The backends that store rooms: memory, a storage, or `load` and `save`. `cluster/` has the fourth, an engine. */
 
 import { DecodeError } from '../codec/decode-error'
 import { duration } from '../core/base/duration'
@@ -27,7 +24,7 @@ import { signal, within } from './waiting'
 /** Returns the new records of a room from its old ones. It throws to change nothing. */
 export type Replacement = (old: Loaded) => Records
 
-/** A place for rooms. Apart from `read` in an engine, the caller ensures that a room has one user at a time. */
+/** Stores rooms. Except for `read` in an engine, the caller ensures exclusive access to a room. */
 export interface Backend {
   /** Resolves to the last saved records of a room. */
   readonly read: (room: string) => Promise<Loaded>
@@ -41,7 +38,7 @@ export interface Backend {
   readonly bytes?: () => number
 }
 
-/** A place that only this process uses. */
+/** A backend that only this process uses. */
 export interface OwnBackend extends Backend {
   readonly storage: (room: string) => Storage
 }
@@ -128,7 +125,7 @@ function memoryBackend(): OwnBackend {
   return { ...backend, names: async () => kept.keys(), bytes: () => bytes }
 }
 
-/** The hooks that read rooms. `remove` says that there may be tombstones. */
+/** The hooks that read rooms. Tombstones can exist only if `remove` is set. */
 export type Loading = Required<Pick<RoomServerOptions, 'load'>> & Pick<RoomServerOptions, 'remove'>
 
 /**

@@ -95,7 +95,6 @@ export function freeRemoved({ store, context }: Opened): void {
   })
 }
 
-/** What versions need of their server. */
 export interface VersionsHost {
   readonly schema: Schema
   readonly plan: Plan
@@ -191,10 +190,13 @@ function fieldsNamed(plan: Plan, names: readonly unknown[] | undefined): readonl
   return fields.filter(({ label }) => names?.includes(label) ?? true)
 }
 
-/** Ends a trial of a change. */
+/** Thrown to abort a dry run. */
 const tried = Symbol('tried')
 
-/** Makes one change for each class of data. Both are tried first, so that nothing changes if a type cannot go back. */
+/**
+ * Makes one change for the eventual fields and one for the causal ones. A dry run of both ensures that nothing changes
+ * if a field cannot be restored.
+ */
 function restoreFields(
   context: StoreContext,
   fields: readonly LocalField[],

@@ -1,8 +1,8 @@
 /**
- * One connection to a server of rooms, from its hello to its end.
+ * A *visit* is one connection to a room server, from its handshake until it closes.
  *
- * The hello is read here, so that only an authorized client opens a room. It is kept meanwhile, and then passed to the
- * room's store, which sees an ordinary connection. A client sends nothing else until it is answered.
+ * The `hello` frame is decoded here, so that only an authorized client opens a room. It is then replayed to the room's
+ * store, which sees an ordinary connection. A client sends nothing else until it is answered.
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
@@ -24,12 +24,12 @@ import type { Held, Registry } from './registry'
 import type { Admitted, Room } from './room'
 import type { Counts } from './status'
 
-/** What all visits of a server share. */
+/** The server state that all connections share. */
 export interface Lobby {
   readonly clock: Clock
   readonly limits: LinksLimits
   readonly strangers: Strangers
-  /** The visits that `authorize` decides about. */
+  /** The connections that this process authorizes, as opposed to forwarded and internal ones. */
   readonly visits: Set<Visit>
   readonly registry: Registry<Room>
   readonly exists: (room: string) => Promise<boolean>
@@ -56,9 +56,9 @@ export function visit(lobby: Lobby, connection: Connection, room: string, ticket
   return made
 }
 
-/** How often a room is looked for when it has moved, or does not answer. */
+/** The attempts to connect to a room that has moved or does not answer. */
 const attemptsMax = 3
-/** Timers take no longer times. */
+/** `setTimeout` overflows after about 25 days, so a long wait is split into days. */
 const dayMs = 86_400_000
 
 class RoomVisit implements Visit {
@@ -119,7 +119,7 @@ class RoomVisit implements Visit {
   }
 
   reauthorize({ room = this.room, user }: ClientFilter): void {
-    // An answer of `authorize` that is still to come may be older than this call.
+    // A running `authorize` may have read the old permissions, so its connection ends too.
     const isUser = user === undefined || this.ticket === undefined || matchesUser(this.ticket.permissions.user, user)
     if (room === this.room && isUser) this.end('permissions have changed')
   }

@@ -1,8 +1,8 @@
 /**
- * The patches of a `RowLog`: a patch replaces whole rows, and deletes others.
+ * The patches of a `RowLog`. A patch replaces or deletes whole rows.
  *
- * Rows are never joined, so a dot only has to be unique within its row. That lets clients change different rows at the
- * same time, all under the one writer of strong data.
+ * Rows are never merged, so a dot (the writer id and counter of a write) only has to be unique within its row. Clients
+ * can therefore change different rows concurrently, all under the single writer id of strong data.
  */
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../clocks/causal-context'
@@ -19,7 +19,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
 import { type Patch, type RowLog, withSnapshot } from './row-log'
 
-/** A version of a type with rows. */
+/** One version of a map or set. */
 export type Rows = Delta<AnyCrdt>
 
 /** A type with rows, and the function that decodes its replicas in whichever layout they were written. */
@@ -33,8 +33,8 @@ export interface RowType {
 export const strongWriter: ReplicaId = /* @__PURE__ */ replicaId('strong')
 
 /**
- * Returns a version with other rows that has seen what both have seen. It keeps one mark per writer, since it is never
- * merged.
+ * Returns a version with the rows `state` that has seen the dots of `a` and `b`. It is never merged, so each writer's
+ * hash chain needs only one entry.
  */
 export function withState(state: AnyChamp, a: Rows, b: Rows = a): Rows {
   const stamp = Math.max(a.stamp, b.stamp)
@@ -49,7 +49,7 @@ export function someRows(rows: Rows, keys: readonly Scalar[]): Rows {
   return withState(champOf(entries.filter(([, row]) => row !== undefined)), rows)
 }
 
-/** Returns a 53-bit hash of some rows. It includes their dots, so it also tells writes of equal values apart. */
+/** Returns a 53-bit hash of some rows. It includes their dots, so two writes of the same value hash differently. */
 export function digestOfRows(type: AnyCrdt, state: AnyChamp, salt: number): number {
   const writer = hashWriter(salt)
   writer.writeRecord = namedRecords()
@@ -113,7 +113,7 @@ interface Decoded extends Pick<RowType, 'type' | 'layout'> {
 }
 
 const decoded = /* @__PURE__ */ new WeakMap<Patch, Decoded>()
-/** This many decoded versions stay, so that a change that was not agreed on costs no new decoding. */
+/** This many decoded versions stay cached, so that rolling back a failed proposal needs no decoding. */
 const decodedMin = 160
 
 /**

@@ -1,7 +1,7 @@
 /**
  * The rows of a strong map that one client receives: those that its filter selects and that its user may read.
  *
- * To the client, a selection is a map with its own log. So its ids and patches tell nothing about other rows.
+ * The client sees a selection as a map with its own log, so version ids and patches reveal nothing about other rows.
  */
 
 import { type AnyChamp, champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../core/collections/champ'
@@ -49,7 +49,7 @@ export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => Sto
   return key => ({ key: key as string, cell: champGet(state, key), row: view.get(key) })
 }
 
-/** Which rows a selection has. */
+/** The criteria of a selection. */
 export type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
 
 export const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =>
@@ -89,8 +89,8 @@ export function withChanges(
 }
 
 /**
- * Returns what a client with the version `held` lacks, and the selection after that is sent. No replaced value is in
- * it.
+ * Returns the update for a client that has the version `held`, and the selection after sending it. The update contains
+ * no overwritten values.
  */
 export function entryFor(
   type: AnyCrdt,

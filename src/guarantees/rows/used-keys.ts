@@ -1,8 +1,9 @@
 /**
- * Finds out which keys of a map or set a recipe uses, so that it can run on a map that has only some rows.
+ * Records which keys of a map or set a recipe (the callback of `change`) uses, so that it can run on a partly loaded
+ * map.
  *
- * A run counts only if the map had the right row for each of these keys. Otherwise the caller discards it, even if it
- * threw.
+ * A run is valid only if the map had the current row for each of these keys. Otherwise the caller discards it, even if
+ * it threw.
  */
 
 import type { Scalar } from '../../core/collections/key'
@@ -19,12 +20,13 @@ const rowTypes = /^((lww|mv|or)Map|(addWins|removeWins|causalLength|growOnly)Set
 /** The methods of those types and their views that use only the row of their first argument. */
 const rowMethods = /^(get|has|set|add|at|create|delete|remove)$/
 
-/** Returns true for the types whose recipes can run on some rows. A migrated type may compute a row from others. */
+/**
+ * Returns true if a type's recipes can run on a subset of its rows. A migrated type may compute one row from several.
+ */
 export function hasRows({ isKeyed, tag, lens }: AnyCrdt): boolean {
   return isKeyed === true && lens === undefined && rowTypes.test(tag)
 }
 
-/** Returns the record of a run that has not started. */
 export function noKeysUsed(): UsedKeys {
   return { keys: new Set(), isWhole: false }
 }
@@ -52,7 +54,7 @@ export function recording<Target extends object>(target: Target, used: UsedKeys)
   })
 }
 
-/** No row has any other key, and no message could name it. */
+/** Other values can be ignored: they are never the key of a row, and cannot be encoded. */
 function isKey(key: unknown): key is Scalar {
   if (typeof key === 'string') return !/\p{Surrogate}/u.test(key)
   return key === null || typeof key === 'boolean' || Number.isFinite(key)

@@ -33,7 +33,7 @@ export function haveSameVerdicts(a: Version, b: Version): boolean {
   return !isAccepted(a) && !isAccepted(b)
 }
 
-/** Returns true if a version has seen a change without knowing the form that some markers claim for it. */
+/** Returns true if a version has a change that `voids` marks as rewritten, but lacks that marker. */
 export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): boolean =>
   namesAny(subtractContexts(voids, ledger.voids), seen)
 
@@ -41,7 +41,10 @@ export const hasOtherForm = ({ seen, ledger }: Version, voids: CausalContext): b
 export const haveSameDecisions = (a: Version, b: Version): boolean =>
   haveSameVerdicts(a, b) && !hasOtherForm(a, b.ledger.voids) && !hasOtherForm(b, a.ledger.voids)
 
-/** Each join of versions with different verdicts or forms is marked by a void of this name (`equal-servers.ts`). */
+/**
+ * A *dispute* is a merge of two servers that decided differently about a change. Each adds a void with this writer name
+ * to the ledger (`equal-servers.ts`).
+ */
 export const disputeName = '~disputed'
 
 export const disputesIn = ({ ids }: CausalContext): readonly string[] =>
@@ -67,9 +70,9 @@ export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (s
   return [undefined, ...[...a.missing.keys(), ...b.missing.keys()].filter(field => !hasField(lacks, field))]
 }
 
-/** Returns true if the common dots of two versions differ at most in where they are missing. */
+/** Returns true if two versions agree about their common changes, apart from content that one of them has lost. */
 export function haveSameHistory(a: Version, b: Version): boolean {
-  // Data with retired writers cannot be merged with data that still has them.
+  // Compaction can retire old writer ids. States from before and after that cannot be merged.
   return (
     haveSameDecisions(a, b) &&
     editionOf(a.seen) === editionOf(b.seen) &&
@@ -94,8 +97,8 @@ export function canCombine(a: Version, b: Version, lacks: FieldSet): boolean {
 }
 
 /**
- * Returns true if a state has a waiting removal of a dot that a ledger lists as missing. A plain merge would drop that
- * removal.
+ * Returns true if a state holds a removal whose target has not arrived, and the ledger lists that target as lost. A
+ * plain merge would drop the removal.
  */
 export const waitsForMissing = (state: { readonly ahead: CausalContext }, ledger: Ledger): boolean =>
   !contextsDisjoint(state.ahead, missingAnywhere(ledger))
@@ -126,13 +129,13 @@ export function joinLedgers({ seen, ledger }: Version, { seen: theirs, ledger: o
   )
 }
 
-/** Returns what a ledger says about some dots. */
+/** Restricts a ledger to some dots. */
 export function ledgerWithin(ledger: Ledger, dots: CausalContext): Ledger {
   const voids = joinContexts(commonDots(ledger.voids, dots), markersFor(ledger.voids, dots))
   return ledgerOf(voids, ledger.missing.keys(), field => commonDots(missingIn(ledger, field), dots))
 }
 
-/** Returns a ledger that says nothing about hidden fields, not even their names. */
+/** Removes all information about hidden fields from a ledger, including their names. */
 export function withoutHidden(ledger: Ledger, hidden: FieldSet): Ledger {
   if (ledger.missing.size === 0 && !hasDots(ledger.missingElsewhere)) return ledger
   const fields = hidden.isInverse

@@ -35,12 +35,15 @@ function nextRole(context: StepContext, settings: OutboxSettings, changed: Conta
     : role
 }
 
-/** Returns true if a store has dialed a peer that does not follow it, or may read only some of its fields. */
+/**
+ * Returns true if a peer ranks above this store: the store has dialed it or has limited read access to it, and the peer
+ * does not sync from this store.
+ */
 function isAbove({ self }: StepContext, { hello, event }: Contact): boolean {
   return hello !== undefined && !hello.path.includes(self) && Boolean(event.isDialed || event.denied?.length)
 }
 
-/** Brings the role and all links up to date. `name` is the peer that has come or announced something. */
+/** Updates the role and all links. `name` is the peer that has just connected or sent `hello`. */
 export function arrangeAll(context: StepContext, settings: OutboxSettings, name?: string): void {
   if (!context.outbox.isServing) setOutbox(context, { isServing: true })
   const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
@@ -102,7 +105,7 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
   }
   if (upstream !== before) {
-    // It would otherwise resend its changes for ever.
+    // The previous authority would otherwise keep resending its changes.
     if (before !== undefined && contacts.get(before)?.hello?.role === 'authority')
       post(context, before, { kind: 'unfollow' })
     endLinks(context, settings)
@@ -147,7 +150,7 @@ export function termsOf(context: StepContext, settings: OutboxSettings, name: st
 
 function ownHello(context: StepContext, settings: OutboxSettings): Hello {
   const { role, decides, expectsServer, upstream } = context.outbox
-  // An edge names its upstream before that has answered, so that a cycle of edges shows.
+  // An edge includes its upstream in the path before that has answered, so that a cycle of edges is detected.
   const path =
     upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
   const above = path?.slice(path.indexOf(context.self) + 1)
@@ -163,7 +166,7 @@ function ownHello(context: StepContext, settings: OutboxSettings): Hello {
   }
 }
 
-/** Sends `hello` to a peer, unless that would assume this role anyway. */
+/** Sends `hello` to a peer, unless the peer already assumes the right role. */
 export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
   const { event, hasAsked } = contactOf(context, name)
   const { hasOutbox, role } = event
@@ -193,11 +196,11 @@ function announce(context: StepContext, settings: OutboxSettings, isNewRole = fa
   for (const name of contacts.keys()) greet(context, settings, name)
 }
 
-/** Greets a peer that has just connected, unless it is known to be this store's authority. */
+/** Starts the handshake with a new peer that is not known to be this store's authority. */
 export function meet(context: StepContext, settings: OutboxSettings, peer: string, isAsking: boolean): void {
   const { hello, event } = contactOf(context, peer)
   const { role, hasOutbox } = event
-  // The role comes first on a connection, unless this peer changes it.
+  // `hello` must be the first message on a connection, unless this peer changes the store's role.
   if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
   arrangeAll(context, settings, peer)
   if (hasOutbox || context.outbox.role !== 'follower') return

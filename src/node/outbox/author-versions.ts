@@ -26,7 +26,7 @@ import { dotsOf, type Entry } from './entry'
 
 /** Two versions that start from the same confirmed state. */
 export interface Versions {
-  /** With each entry as it was made. */
+  /** With each entry in its original form. */
   readonly was: Delta<AnyCrdt>
   /** With the blank or the rebased form of each entry. */
   readonly now: Delta<AnyCrdt>
@@ -40,7 +40,7 @@ export interface SharedVersions extends Versions {
   readonly hasUndo: boolean
 }
 
-/** An entry as it was made, and in its settled form unless it is dropped. */
+/** An entry in its original form, and in its settled form unless it is dropped. */
 type Step = readonly [made: Delta<AnyCrdt>, settled: Delta<AnyCrdt> | undefined]
 
 interface OwnVersions extends Versions {
@@ -48,7 +48,7 @@ interface OwnVersions extends Versions {
   readonly counts: ReplicaMap<number>
 }
 
-/** What a pass has done since its two versions began to differ. */
+/** The history of a settling pass from the point where `was` and `now` began to differ. */
 export interface Trail {
   readonly base: Delta<AnyCrdt>
   readonly steps: ReplicaMap<Log<Step>>
@@ -62,7 +62,7 @@ export interface Trail {
   readonly versions: ReplicaMap<OwnVersions>
 }
 
-/** Each author with its own versions merges the entries once more. */
+/** Limits the cost: each author with separate versions needs another merge of all entries. */
 const ownVersionsMax = 8
 
 /** Returns true if an authority should leave the rest of a pass to the sender. */

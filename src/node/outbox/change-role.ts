@@ -27,8 +27,8 @@ import { newContact } from './state'
 const dotsWithoutServer = 10_000
 
 /**
- * Returns true if an outbox is too large to be kept for a server that nobody has heard of. Entries that the state
- * `from` had are not measured again.
+ * Returns true if the outbox has grown too large to keep while no server is known. Entries that the state `from`
+ * already had are not measured again.
  */
 export function hasOutgrown(context: StepContext, settings: OutboxSettings, from?: OfNode): boolean {
   return classes.some(of => {
@@ -42,8 +42,9 @@ export function hasOutgrown(context: StepContext, settings: OutboxSettings, from
 }
 
 /**
- * Returns true if an edge must become the authority, because its servers lead back to it. The first name of the cycle
- * does. It waits for a stall while one of its transports may still reach another server.
+ * Returns true if an edge must become the authority, because its chain of servers leads back to itself. The lowest name
+ * in the cycle is chosen. While one of its transports may still reach another server, it first waits for the stall
+ * timeout.
  */
 export function endsCycle({ self, outbox }: StepContext, { options }: OutboxSettings): boolean {
   const { upstream, contacts, stall } = outbox
@@ -69,7 +70,7 @@ export function setRole(context: StepContext, settings: OutboxSettings, role: Ro
   setOutbox(context, { role })
   if (role !== 'follower') return
   for (const of of classes) {
-    // The records of an earlier outbox may still be on disk, and must not pass for those of the new one.
+    // The records of an earlier outbox may still be on disk, so the new one starts after their positions.
     const ends = context.outbox[of].disk.records.map(({ content }) => (typeof content === 'number' ? content : 0))
     const outbox = emptyOutbox(ends.reduce((a, b) => Math.max(a, b), 0))
     startFollower(context, settings[of], { outbox, unverified: undefined })
@@ -95,7 +96,7 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
     const page = latest.get(delta)
     return page ? entriesOf(type, page, schemasOf(context)).map(entry => entry.delta) : [delta]
   })
-  // Nobody above this store is left to void what it has vetoed.
+  // No server above this store is left to confirm its rejections, so they become final here.
   const voids = joinContexts(ledger.voids, subtractContexts(outbox.voids, confirmed.seen))
   setClass(context, of, { follower: undefined, ledger: context.outbox.decides ? { ...ledger, voids } : ledger })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))

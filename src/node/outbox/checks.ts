@@ -60,11 +60,11 @@ export function problemOf(
 }
 
 /**
- * Returns a rejection if a change refers to content that its field has lost. It would have no effect, not even after a
+ * Returns a rejection if a change refers to content that the server has lost. It would have no effect, even after a
  * repair.
  *
- * A sender's causes arrive before its change, so an insertion that waits has lost its neighbor. The ledger need not
- * list that one: a refused repair leaves no missing dots.
+ * Delivery is causal, so an insertion can only be waiting because its adjacent element is lost. The ledger may not list
+ * that element, because a refused repair records no missing dots.
  */
 export function missingCause(
   type: AnyCrdt,
@@ -84,8 +84,8 @@ export function missingCause(
 }
 
 /**
- * Returns true if a join has dropped a waiting removal of its inputs, because its dot is missing. A repair would revive
- * that content.
+ * Returns true if a merge has dropped a removal because its target is lost. A later repair would then revive the
+ * removed content.
  */
 export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ...inputs: Delta<AnyCrdt>[]): boolean {
   return inputs.some(({ state, ahead }) =>
@@ -103,10 +103,12 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
 }
 
 /**
- * A void destroys the change under its dots, so a reader may void only its own. A peer that may write any field could
- * use up those dots anyway, by forwarding a change under them. An entry that an edge has passed on is left to its
- * author, unless it is a blank: the edge has asked for that void, and the sender's insertions may hang on its
- * tombstones.
+ * Returns true if the sender may cause the rejection of an entry. That consumes its dots, so a read-only peer may do it
+ * only for its own changes. A peer with any write permission could consume them anyway, by forwarding a change under
+ * them.
+ *
+ * An entry that the sender got from an edge is left to its author, unless it is a blank. The edge has then asked for
+ * the rejection, and the sender's insertions may be anchored to its tombstones.
  */
 export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): boolean {
   const { context, from } = judging
@@ -115,7 +117,7 @@ export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): 
   return isAuthor || ((!isForeign || isVoid) && permissionProblem(judging, []) === undefined)
 }
 
-/** Voids take room too, and may exceed the limits by a quarter. */
+/** Blanks take space too, and may exceed the limits by a quarter. */
 const voidShare = 1.25
 
 /**
@@ -130,8 +132,8 @@ export function safeBlank(
   const { type } = settings[of]
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
-  // A built-in blank changes a value only if content was waiting for its dots, or if it takes the place of initial
-  // content. Comparing costs as much as the fields.
+  // Comparing values costs O(size of the fields), so avoid it. A built-in blank changes a value only if content was
+  // waiting for its dots, or if it replaces initial content.
   const isSafe =
     after.state === before.state ||
     (contextsDisjoint(before.ahead, blank.seen) &&
@@ -153,15 +155,18 @@ export function safeBlank(
 
 const stampsPerMs = 1024
 
-/** A stamp may always be a second later than those here, or writers who have seen them would be locked out. */
+/**
+ * A timestamp may always be a second later than the newest one here. Otherwise writers that have seen that one would be
+ * locked out.
+ */
 function stampLimit({ context, settings }: Judging, { stamp }: Delta<AnyCrdt>): number {
   const { fromMs } = timeSpan(context.clock, context.moment)
   return Math.max((fromMs + settings.clockAheadMs) * stampsPerMs, stamp + 1000 * stampsPerMs)
 }
 
 /**
- * Returns changes with stamps that fit a version: none is too far ahead of this clock, and each writer's stamps ascend
- * from the mark that the version has. Returns `delta` itself if they do already.
+ * Corrects the timestamps of a delta: none may be too far ahead of this clock, and each writer's must ascend from its
+ * last one in `version`. Returns `delta` itself if they are valid.
  */
 export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const { context, settings, of } = judging

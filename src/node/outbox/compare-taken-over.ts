@@ -1,7 +1,4 @@
-/**
- * Compares a storage that a follower takes over with what it had in memory, if their ledgers, fields or editions may
- * differ.
- */
+/** Takeover. */
 
 import { contextLeq } from '../../clocks/causal-context'
 import type { Replica } from '../../replica/replica'
@@ -23,7 +20,8 @@ import type { Base, OutboxSettings } from './settings'
 import { settleAfterReset } from './settle'
 
 /**
- * Sets the ledger. Returns both outboxes, settled against it, and the version that stays if the two cannot be merged.
+ * Reconciles a storage that a tab takes over with the tab's in-memory state, and sets the ledger. Returns both
+ * outboxes, settled against that ledger, and the version to keep if the two cannot be merged.
  */
 export function compareTakenOver(
   context: StepContext,
@@ -41,12 +39,12 @@ export function compareTakenOver(
   }
   const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
-  // An import is the only copy of its changes, so one of another edition waits on disk until the retired writers are
-  // here.
+  // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
+  // on disk until it can be merged.
   const isAside =
     hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
   if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(version), previous.partial.lacks)
-  // Of two that disagree, the one stays that has changes which only a repair could return.
+  // If the two disagree, keep the one with changes that the server may lack.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger

@@ -15,18 +15,18 @@ import { type Contact, newContact } from './state'
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
   const { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab } = event
   const { isDialed = role === 'server' } = event
-  // The peer may not have seen a new connection.
+  // The peer may not have noticed the reconnect.
   if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
   forget(context, settings, peer)
   const decides = denied !== undefined || votersOf(context.members).includes(peer)
-  // A server that dials must learn whether it is an edge or an equal.
+  // A server that dials another must ask for its role, to learn whether it ranks below or beside it.
   const isAsking = role === undefined || (role === 'server' && context.outbox.decides)
   const hello = !hasOutbox
     ? assumedHello('earlier', decides)
     : role === 'server' && !isAsking
       ? assumedHello('authority', true)
       : undefined
-  // The event is kept without its moment, which a server would store thousands of times.
+  // Omits `moment`, which a server would otherwise keep for thousands of peers.
   const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab, isDialed }
   const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
   setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
@@ -42,7 +42,7 @@ export function forget(context: StepContext, settings: OutboxSettings, peer: str
   if (context.outbox.role === 'follower') {
     const { length } = context.effects
     endLink(context, settings, peer)
-    // They would reach the next connection.
+    // Drop the messages of `endLink`, which would be sent on the next connection.
     context.effects.push(...context.effects.splice(length).filter(({ kind }) => kind !== 'send'))
   } else if (contact.isDirect || contact.isSink) tellMachines(context, settings, { kind: 'disconnected', peer })
   setOutbox(context, { contacts: context.outbox.contacts.without(peer) })

@@ -27,7 +27,7 @@ import {
   type TimerName,
 } from './state'
 
-/** A node, or one in the middle of a step. */
+/** A node's state, or the context of a running step. */
 export type OfNode = Pick<NodeState, 'outbox' | DataClass> & {
   readonly rows?: Readonly<Record<DataClass, { readonly table: readonly unknown[] }>>
 }
@@ -53,7 +53,7 @@ export function baseOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
     : confirmed
 }
 
-/** Returns the shown dots that would survive a crash. */
+/** Returns the dots of the visible changes that would survive a crash. */
 export function savedOf(node: OfNode, of: DataClass): CausalContext {
   const { follower, disk } = node.outbox[of]
   return follower === undefined
@@ -256,14 +256,14 @@ export function addChange(
   const { of, type } = settings
   const { outbox: before, noted } = followerOf(context, of)
   const { dots } = before
-  // A new writer has listed nothing yet.
+  // The first entry of a writer lists all pending dots; later ones list only the new dots.
   const saw = !getOf(noted, shown.id) ? dots : dots === noted ? emptyContext() : subtractContexts(dots, noted)
   const entry = { delta, undoes: undoes && commonDots(undoes, dots), isVoid: false, saw }
   const isOffline = context.outbox.upstream === undefined
   const outbox = withEntry(type, before, entry, (isOffline ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   const follower = copyFollower(context, of)
-  // A new page stands for the log too, whose deltas the garbage collector would copy again and again.
+  // A new page replaces the delta log, which the garbage collector would otherwise copy repeatedly.
   follower.shown = isOffline && outbox.recent.length === 0 ? withoutLog(shown) : shown
   follower.outbox = outbox
   follower.hasPending = true

@@ -50,7 +50,7 @@ import { advanced, isIn, needsLost, needsVoid, type Pass, rebased, startPass, wi
 import { publishVoids } from './source'
 import type { Checked, Parked, Waiting } from './state'
 
-/** Returns false for a submit that follows a void which its sender had not settled. */
+/** Returns false if a submit must be ignored, because its sender has not yet rebased past a rejection. */
 function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
   const { isSink, [of]: link } = contactOf(context, from)
   if (!isSink) return false
@@ -69,7 +69,7 @@ export function askAgain({ context, from, of }: Omit<Judging, 'settings'>): void
   post(context, from, { kind: 'resend', of, isSplit: true })
 }
 
-/** Handles a short join, which travels as a message of the sync protocol. */
+/** Handles a short join of entries, which arrives as a `changes` message of the sync protocol. */
 export function receiveChanges(judging: Judging, { from: position, bytes, brief }: MessageOf<'changes'>): void {
   if (!admit(judging, position === 0)) return
   const { context, settings, from, of } = judging
@@ -97,8 +97,7 @@ export function receiveSubmit(judging: Judging, { isRestart, isJoined, bytes }: 
 }
 
 /**
- * Returns the limits for a follower's bytes, and a function that returns true once those were of another schema
- * version.
+ * Returns the decoding limits for a follower, and a function that reports whether decoding met another schema version.
  */
 function notingLimits({ context, settings, from, of }: Judging): readonly [Limits, () => boolean] {
   const limits = limitsFor(context, settings, from, of)
@@ -111,7 +110,7 @@ function notingLimits({ context, settings, from, of }: Judging): readonly [Limit
   return [{ ...limits, schemas: schemas && noting }, () => isTranslated]
 }
 
-/** Bytes of the own schema version go to the disk and to the other followers as they are. */
+/** Bytes in this store's schema version are saved and broadcast without encoding them again. */
 function receiveJoin(judging: Judging, bytes: Uint8Array): void {
   const [limits, isTranslated] = notingLimits(judging)
   const delta = decode(judging.settings[judging.of].type, bytes, limits)
@@ -128,7 +127,7 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   const { ledger, servers } = context.outbox[of]
   const before = context[of].sync.replica
   const dots = dotsOf(delta)
-  // Also what is no news is merged: it may be a fork.
+  // Known changes are merged too, because that detects a forked writer.
   const after = merge(type, before, delta)
   const isNew = contextsDisjoint(dots, before.seen)
   if (isNew) refuseForged(type, before, after, delta)
@@ -141,8 +140,8 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
     askAgain(judging)
     return
   }
-  // If only the author listens, a short join returns to it together with `saved`. Long ones are not worth joining
-  // again.
+  // If the author is the only peer, a short confirmation can wait for `saved`. Merging a long one into that batch would
+  // cost too much.
   const canWait = (bytes?.length ?? 0) < shortBytes && context[of].sync.peers.size === 1
   if (isNew && after !== before) keepOwn(context, settings[of], after, delta, { bytes, canWait })
   addAwaited(context, settings, from, of, dots)
@@ -161,7 +160,7 @@ interface Decisions {
   /** The changes that are merged now, and the replica with them. */
   readonly ready: Checked[]
   replica: Version
-  /** The changes from the first void on that is not saved yet. */
+  /** The changes that wait for a disk write: those from the first unsaved void on. */
   readonly parked: Checked[]
   /** The join of the parked changes that may remove something. */
   removals: Delta<AnyCrdt>
@@ -236,8 +235,8 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
 }
 
 /**
- * Returns one drop for several writers, if the sender may write nothing. It names the next entry of each. Otherwise
- * each writer would take a round of its own, which lasts seconds on a relay engine.
+ * Returns one `drop` (a refusal that records no void) for the next entry of each writer, if the sender may write
+ * nothing. Otherwise each writer would need its own round trip, which takes seconds on a relay engine.
  */
 function dropOfAll(judging: Judging, { pass }: Decisions, entries: readonly Entry[]): Reason | undefined {
   const reason = permissionProblem(judging, [])
@@ -281,8 +280,7 @@ function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): 
 }
 
 /**
- * Checks new entries as one, and halves them on failure. Returns how many it has accepted, and the problem of the next
- * one.
+ * Checks new entries together, and bisects them on failure. Returns the number accepted, and why the next one fails.
  */
 function acceptRun(
   judging: Judging,
@@ -341,8 +339,8 @@ function addVoid(judging: Judging, made: Decisions, entry: Entry, { reason, data
 const namesLengthMax = 1000
 
 /**
- * Notes the fields of a void, so that a follower that knows it as accepted can restore the others. Adjacent voids share
- * a note.
+ * Records the fields of a rejected change, so that a follower that has it as accepted can still restore all other
+ * fields. Adjacent voids share a record.
  */
 function noteFields(voided: Reason[], dots: CausalContext, data: readonly string[]): void {
   const names = JSON.stringify(data)
@@ -357,7 +355,7 @@ function commit(judging: Judging, { ready, replica, reasons, voided, known, hasL
   const { context, settings, from, of } = judging
   const { isVolatile } = settings[of]
   const { fromMs, toMs } = timeSpan(context.clock, context.moment)
-  // After a jump of this clock, nobody should set theirs by it.
+  // After this clock has jumped, followers must not adjust theirs to it.
   if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
   if (reasons.length > 0) {
     const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
@@ -376,7 +374,8 @@ function commit(judging: Judging, { ready, replica, reasons, voided, known, hasL
 function mergeChecked({ context, settings, from, of }: Judging, changes: readonly Checked[], after: Version): void {
   if (changes.length === 0) return
   const delta = joinOf(settings[of].type, changes)
-  // Another server's marker can arrive before its form of the change, which this server then has to contradict.
+  // Another server may have announced a rewrite of these changes that has not arrived. Adding this server's own marker
+  // makes the conflict detectable.
   const marked = markedDots(context.outbox[of].ledger.voids, dotsOf(delta))
   const rewritten = changes.flatMap(change => (change.isRewritten ? dotsOf(change.delta) : []))
   const markers = markersOf(after.id, rewritten.reduce(joinContexts, marked))
@@ -413,8 +412,8 @@ function resume(judging: Judging): void {
 }
 
 /**
- * Returns the first parked changes that can still be merged, and the replica with them. The sender must submit the
- * others again.
+ * Returns the leading parked changes that are still allowed, and the replica with them. The sender must resubmit the
+ * rest.
  */
 function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> {
   const { context, settings, of } = judging
@@ -436,7 +435,7 @@ function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> 
   return { changes, after: version }
 }
 
-/** Decides about entries that all servers hold. */
+/** Decides about entries for which all other servers have granted a hold. */
 export function decideHeld(judging: Judging, { entries }: Waiting): void {
   const { context, from, of } = judging
   setLink(context, from, of, { round: undefined, isBlocked: false })

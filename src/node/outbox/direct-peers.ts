@@ -47,8 +47,8 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
 const isMember = ({ members }: StepContext, name: string): boolean => votersOf(members).includes(name)
 
 /**
- * A class has gained a field that this schema lacks, so `read` lists hide more than before. Their peers get nothing of
- * this step, and start over.
+ * Handles a new field that this schema does not know, which `read` lists therefore hide. The affected peers get no sync
+ * messages from this step, and restart their sync.
  */
 export function hideUnknown(context: StepContext, settings: OutboxSettings, of: DataClass): void {
   const names = [...context.outbox.contacts].flatMap(([name, { isSink, isDirect }]) =>

@@ -1,7 +1,4 @@
-/**
- * An edge checks the entries of its clients. It cannot void a forbidden one, so it keeps a blank, which asks the
- * authority for the void.
- */
+/** Edge. */
 
 import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
@@ -21,7 +18,8 @@ import type { Judging } from './settings'
 import { needsVoid } from './settle-step'
 
 /**
- * Returns the entry if it is allowed, and otherwise its blank. Returns undefined if the edge takes neither.
+ * Checks an entry at an edge, which cannot reject it for good. Returns the entry if it is allowed, or else its blank,
+ * which asks the authority to reject it. Returns undefined if the edge keeps neither.
  *
  * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of
  * permission counts.

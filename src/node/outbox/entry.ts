@@ -20,13 +20,17 @@ import { readBlobs, withBlobs } from '../wire/blobs'
 /** One pending change or transaction. */
 export interface Entry {
   readonly delta: Delta<AnyCrdt>
-  /** The pending changes that it reverts. It is void if one of them is. Undefined if no undo history can have it. */
+  /** The pending changes that it reverts. It is rejected if one of them is. Undefined if it is in no undo history. */
   readonly undoes: CausalContext | undefined
-  /** True if the change is rejected, and `delta` is its blank. */
+  /**
+   * True if the change is rejected. `delta` is then its blank: a placeholder with the same dots and no visible content.
+   */
   readonly isVoid: boolean
-  /** True if it depends on a rejected change in this store's version. That asks the authority for a void. */
+  /** True if this store cannot rebase it past a rejected change, and so asks the server to reject it too. */
   readonly isVetoed?: boolean
-  /** True if an edge has passed it on from another of its clients. This store's permissions say nothing about it. */
+  /**
+   * True if an edge server has forwarded it from another client, so that this store's permissions do not apply to it.
+   */
   readonly isForeign?: boolean
   /**
    * The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries.
@@ -34,7 +38,7 @@ export interface Entry {
   readonly saw?: CausalContext | undefined
 }
 
-/** One class of an export. */
+/** The eventual or the causal part of an export. */
 export interface Exported {
   readonly version: Delta<AnyCrdt>
   readonly voids: CausalContext
@@ -56,7 +60,7 @@ const isForeignFlag = 32
 /** The longest change that takes the short form, in dots. Longer ones gain nothing by it. */
 const shortDotsMax = 256
 
-/** The writer and the last mark of an entry that has one writer. */
+/** The writer of an entry and the end of its hash chain. Undefined if it has several writers. */
 type Last = { readonly id: ReplicaId; readonly mark: Mark } | undefined
 
 function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {

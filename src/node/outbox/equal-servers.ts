@@ -54,7 +54,7 @@ import type { Judging, OutboxSettings } from './settings'
 import { lacksFor, publishVoids } from './source'
 import { postInOrder, submitAll } from './submit'
 
-/** Sends this server's claims. The sync starts when the peer's have arrived. */
+/** Sends a summary of this server's state. The sync starts when the peer's summary has arrived. */
 export function compareWith(context: StepContext, settings: OutboxSettings, name: string, isAsking = true): void {
   const claims = { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) }
   post(context, name, { kind: 'compare', claims, isAsking })
@@ -77,8 +77,8 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
 }
 
 /**
- * Adds another server's voids. Returns false instead if this one has accepted some of them, or they mark a dispute or
- * another form.
+ * Adds another server's voids. Returns false instead if this server has accepted one of those changes, or if they mark
+ * a dispute or a conflicting rewrite.
  */
 function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
   const { ledger, unsavedVoids } = context.outbox[of]
@@ -138,7 +138,7 @@ function compare(
     submitAll(context, settings)
   } else {
     if (isEqual) for (const of of classes) adoptVoids(context, settings, of, claims[of].ledger.voids)
-    // The stamps of an equal are not checked: its changes are final.
+    // The role `server` skips the timestamp check, because the changes of a trusted server are final.
     tellMachines(context, settings, { kind: 'connected', peer: from, role: isEqual ? 'server' : event.role })
     repeatHolds(context, settings)
   }
@@ -157,7 +157,10 @@ function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
 
 /** The result of joining whole states. */
 interface Joined extends Confirmed {
-  /** What the join could not keep. Two forms of an accepted change need no report: either is right. */
+  /**
+   * Error messages about what the merge lost. Two different rebases of an accepted change need none, since both are
+   * valid.
+   */
   readonly reports: readonly string[]
 }
 
@@ -186,7 +189,7 @@ function joinedState(
   ] as const
   const isForgetting = forgetsRemoval(type, { replica, ledger }, ours.replica, version)
   const reports = [...(haveSameVerdicts(...versions) ? [] : [twoVerdicts]), ...(isForgetting ? [forgottenRemoval] : [])]
-  // If one side knows all disputes of the other and more, its marks already stand for its content.
+  // If one server's disputes strictly include the other's, its content wins, and no new marker is needed.
   const isTie = onlyOurs.length > 0 === onlyTheirs.length > 0
   const isNew = isForgetting || !haveSameDecisions(...versions) || (hasConflict && isTie)
   const voids = [theirs.voids, isNew ? newDispute(context) : emptyContext()].reduce(joinContexts, ours.ledger.voids)
@@ -221,7 +224,7 @@ function adoptState(
   return true
 }
 
-/** Handles what the stream of a relay engine says. */
+/** Handles a notice from the stream of a relay engine. */
 export function receiveNotice(context: StepContext, settings: OutboxSettings, notice: Notice): void {
   if (notice.kind === 'held') for (const of of classes) heldInStream(context, of, notice.round)
   else if (notice.kind === 'voids') receiveStreamed(context, settings, notice)
@@ -246,7 +249,7 @@ function receiveStreamed(
       other,
     )
   else if (!adoptVoids(context, settings, of, dots)) {
-    // The mark makes this server publish its state, in which the others find the dispute.
+    // The marker makes this server publish its state, from which the other servers detect the dispute.
     const { ledger: own } = context.outbox[of]
     const marked = { ...own, voids: joinContexts(own.voids, newDispute(context)) }
     adoptState(context, settings, of, { replica: context[of].sync.replica, ledger: marked, reports: [] }, other)

@@ -25,7 +25,7 @@ export interface Confirmed {
   readonly ledger: Ledger
 }
 
-/** What a peer offers. */
+/** The state that a peer offers for a repair. */
 export interface Offer {
   readonly delta: Delta<AnyCrdt>
   readonly ledger: Ledger
@@ -48,7 +48,7 @@ const contextsIn = ({ replica, ledger }: Confirmed, offer: Offer, field: string)
   contextIn(offer.delta.seen, offer.ledger, field),
 ]
 
-/** Returns the same, but only if the offer has dots in that field which the version lacks there. */
+/** Like `contextsIn`, but returns undefined unless the offer has new dots in that field. */
 function contextsIfAhead(held: Confirmed, offer: Offer, field: string): Contexts | undefined {
   if (hasField(offer.lacks, field)) return undefined
   const [ours, theirs] = contextsIn(held, offer, field)
@@ -72,8 +72,8 @@ export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly 
 }
 
 /**
- * Joins all fields of two whole states, which may have other content under the same dots. A join then keeps that of its
- * first argument, so its order is a *conflict*, which `takesTheirs` decides.
+ * Joins all fields of two states that may have different content under the same dots. A join keeps the content of its
+ * first argument, so the order matters. `takesTheirs` decides such a conflict.
  */
 export function forcedGains(
   type: AnyCrdt,
@@ -100,7 +100,7 @@ function hashOf(type: AnyCrdt, state: unknown): number {
   return writer.hash()
 }
 
-/** Returns the state with some gains. All dots of the offer count as seen, and are missing in the fields `refused`. */
+/** Applies some gains. All dots of the offer count as seen, and are recorded as missing in the fields `refused`. */
 export function withGains(
   type: AnyCrdt,
   held: Confirmed,
@@ -112,7 +112,7 @@ export function withGains(
   const { delta } = offer
   const untaken = unite(offer.lacks, refused)
   const fields = fieldsAcross(type, replica.state, delta.state).map(({ name }) => name)
-  // The next edit of a field brings its initial content again, unless that counts as seen.
+  // Initial content of a field that is not taken must stay unseen, so that the next edit of that field writes it again.
   const isTaken = (id: string): boolean =>
     !isInitialWriter(id) || fields.some(name => isInitialWriter(id, name) && !hasField(untaken, name))
   const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
@@ -130,7 +130,7 @@ export function withGains(
     const lacking = subtractContexts(seen, joinContexts(ours, theirs))
     return mapReplicas(lacking, (runs, id) => (isInitialWriter(id) ? undefined : runs))
   }
-  // A sender must not fill the ledger with the names of fields that nobody has.
+  // A sender must not be able to fill the ledger with invented field names.
   const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
   const next = ledgerOf(voids, names, missingOf)
   const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead

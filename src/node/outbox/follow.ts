@@ -114,8 +114,8 @@ export function claimOf(context: StepContext, settings: ClassSettings): Claim {
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
   const { upstream, isServing } = context.outbox
   const contact = contactOf(context, name)
-  // A new session has nothing queued that the upstream could take for a submit. A plain client's first one is still
-  // unused.
+  // Start a new sync session, so that the upstream cannot mistake queued messages for submits. The first session of a
+  // client without other peers is still unused.
   if (name === upstream && (isServing || context.outbox.round > 0))
     for (const of of classes) {
       const { replica: confirmed } = context[of].sync
@@ -155,7 +155,7 @@ function greeting(context: StepContext, settings: ClassSettings, peer: string): 
   return context[settings.of].sync.session
 }
 
-/** Asks who has saved some dots, now and on each later connection. */
+/** Asks which servers have saved some dots, now and on each later connection. */
 export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalContext): void {
   const { follower } = context.outbox[of]
   if (follower === undefined || contextLeq(dots, follower.wanted)) return
@@ -164,8 +164,8 @@ export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalCon
 }
 
 /**
- * Asks the upstream to report when some dots are saved. It leaves out entries, which are reported once the server has
- * seen them. An earlier report could drop an entry that the server lacks in a hidden field.
+ * Asks the upstream to report when some dots are saved. Outbox entries are left out, since submitting them has the same
+ * effect. An earlier report could remove an entry that the server has lost in a hidden field.
  */
 export function postAwait(context: StepContext, of: DataClass, wanted: CausalContext): void {
   const { upstream } = context.outbox
@@ -207,7 +207,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   const { ledger, lacks, isEmpty, reasons } = verdict
   const { reset, unverified, doubtful, outbox } = followerOf(context, of)
   keepReasons(context, of, reasons)
-  // An entry shows whether its change wrote to a hidden field.
+  // Changes in the outbox are not in doubt: their entries show whether they wrote to a hidden field.
   const unknown = subtractContexts(verdict.doubtful, joinContexts(outbox.dots, doubtful))
   if (hasDots(unknown)) setFollower(context, of, { doubtful: joinContexts(doubtful, unknown) })
   if (reset !== undefined) {
@@ -220,7 +220,7 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
   if (hasDots(unverified) || hasDots(unknown)) markDirty(context, settings[of], true)
 }
 
-/** Replaces the ledger by one that agrees with it, and settles the outbox if that has new voids. */
+/** Replaces the ledger by a compatible one, and rebases the outbox if that rejects any of its entries. */
 export function adoptLedger(context: StepContext, settings: OutboxSettings, of: DataClass, ledger: Ledger): void {
   const before = context.outbox[of].ledger
   if (

@@ -28,7 +28,7 @@ import type { Waiting } from './state'
 /** Stands for the stream of a relay engine among the servers that are asked. No store has this name. */
 const stream = ''
 
-/** Members are awaited for ever. Nobody knows whether another server is still there. */
+/** The timeout for servers that are not members, which may have left for good. Members have no timeout. */
 const patienceMs = 2000
 const warnMs = 10_000
 
@@ -81,7 +81,9 @@ function sendHold(context: StepContext, settings: OutboxSettings, of: DataClass,
   startTimer(context, 'holds', patienceMs)
 }
 
-/** Repeats the open questions, because a connection may have ended. Warns once about each that stays open. */
+/**
+ * Resends unanswered hold requests, because a connection may have closed. Warns once about each that takes too long.
+ */
 export function repeatHolds(context: StepContext, settings: OutboxSettings): void {
   for (const of of classes) {
     const { waiting } = context.outbox[of].servers
@@ -102,7 +104,7 @@ function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answ
   context.effects.push({ kind: 'warning', text })
 }
 
-/** Returns those whose answers are awaited for ever. */
+/** Returns the servers whose answers are awaited without a timeout. */
 const requiredOf = (context: StepContext, { options }: OutboxSettings): readonly string[] => [
   ...otherVoters(context),
   ...(options.isRelayed ? [stream] : []),
@@ -131,7 +133,7 @@ export function receiveHold(context: StepContext, settings: OutboxSettings, from
   setServers(context, of, {
     asked: [...before.filter(each => each.round !== round || each.path[0] !== origin), { ...hold, asked }],
   })
-  // This server gives way, so the answers that it has collected no longer count.
+  // The other server has priority, so this one discards its answers and starts a new round.
   for (const each of waiting)
     if (origin < context.self && !contextsDisjoint(each.dots, dots) && isCurrent(context, of, each))
       askForHolds({ context, settings, from: each.from, of }, each.entries)
@@ -156,7 +158,7 @@ export function receiveHeld(context: StepContext, held: Held): void {
   })
 }
 
-/** The readers of the stream have had the time to save the holds up to a round. */
+/** Records that the readers of the relay's stream have had time to save the holds up to a round. */
 export function heldInStream(context: StepContext, of: DataClass, round: number): void {
   const { waiting } = context.outbox[of].servers
   setServers(context, of, {
@@ -168,8 +170,8 @@ const isCurrent = ({ outbox }: StepContext, of: DataClass, { from, round }: Wait
   outbox.role === 'authority' && outbox.contacts.get(from)?.[of].round === round
 
 /**
- * Decides about entries that all servers hold, or answers a hold that is saved. Returns false if there is nothing to
- * do.
+ * Decides about entries whose holds are all granted, or grants a hold that is saved. Returns false if there is nothing
+ * to do.
  */
 export function advanceHolds(
   context: StepContext,
@@ -207,7 +209,7 @@ function isHeld(
   )
 }
 
-/** The answer must follow all that this server has decided about the dots. */
+/** A hold is granted only after all of this server's decisions about its dots have been published. */
 function canAnswerHold(context: StepContext, settings: OutboxSettings, { of, dots, path }: Hold): boolean {
   const { servers, disk, unsavedVoids } = context.outbox[of]
   const overlaps = (other: CausalContext): boolean => !contextsDisjoint(dots, other)

@@ -21,9 +21,9 @@ import { memoByIdentity } from '../../core/base/memo'
 import { readText } from '../wire/blobs'
 
 export interface Ledger {
-  /** The dots of rejected changes. A void dot that is not seen yet waits for its blank. */
+  /** The dots of rejected changes. They are listed here before their empty placeholders are merged. */
   readonly voids: CausalContext
-  /** By field, the seen dots whose content is unknown. */
+  /** By field, the dots that count as seen although their content is lost. */
   readonly missing: ReadonlyMap<string, CausalContext>
   /** The same for every field that `missing` does not list. */
   readonly missingElsewhere: CausalContext

@@ -10,12 +10,12 @@ import { setLink, setServers, startTimer } from './context'
 import type { Judging } from './settings'
 import { lacksFor } from './source'
 
-/** Entries wait only this long after the first one, because after a restored backup nobody may return the row. */
+/** The timeout, counted from the first waiting entry. After a restored backup, the row may never return. */
 const patienceMs = 30_000
 
 /**
- * Returns true if an entry that needs lost content has to wait. Its sender submits it again once that content is filled
- * in.
+ * Returns true if an entry must wait for a row that the server has lost. Only the row's author can restore it, and may
+ * reconnect later. The sender then resubmits the entry.
  */
 export function awaitsAuthor({ context, settings, from, of }: Judging): boolean {
   const { monotonicMs } = context.moment
@@ -27,7 +27,7 @@ export function awaitsAuthor({ context, settings, from, of }: Judging): boolean 
   return true
 }
 
-/** Calls `askAgain` for the senders that have waited in vain. */
+/** Asks the senders whose wait has timed out to resubmit. */
 export function stopAwaitingAuthors(context: StepContext, askAgain: (link: Omit<Judging, 'settings'>) => void): void {
   for (const of of classes) {
     const { untilMs = 0, senders = [] } = context.outbox[of].servers.forAuthors ?? {}

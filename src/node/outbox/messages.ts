@@ -41,14 +41,14 @@ export interface Hello {
   readonly isAsking: boolean
 }
 
-/** Describes the confirmed state of a class. */
+/** A summary of confirmed state: its dots, its ledger, and the fields that the store may not read. */
 export interface Claim {
   readonly seen: CausalContext
   readonly ledger: Ledger
   readonly lacks: FieldSet
 }
 
-/** What a follower does if its confirmed state differs from that of the peer that it follows. */
+/** Specifies how a follower handles differences between its confirmed state and that of the peer it follows. */
 export interface Terms {
   /** True if it may have more than that peer: it is a neighbor without a server, or a client of several. */
   readonly isMutual: boolean
@@ -80,8 +80,8 @@ export interface Reason {
 }
 
 /**
- * The answer to `follow` for one class. Only `repair` has `seen`, and its ledger names the follower's overturned
- * changes.
+ * The answer to `follow` for one class. Only `repair` has `seen`. Its ledger lists the rejected changes that the
+ * follower has as accepted.
  */
 export interface Verdict extends Claim {
   readonly action: 'open' | 'repair' | 'reset'
@@ -119,7 +119,7 @@ export interface Submit {
 export interface Repair extends Omit<Claim, 'seen'> {
   readonly kind: 'repair'
   readonly of: DataClass
-  /** The dots that came without a ledger. A void among them is not listed as one. */
+  /** The dots of imports and of earlier releases. They have no ledger, so rejected changes among them are unknown. */
   readonly unverified: CausalContext
   /** True if it comes from another server of the sender, and must be taken whole or not at all. */
   readonly isPassedOn: boolean
@@ -151,9 +151,9 @@ export interface SavedBy {
   readonly dots: CausalContext
 }
 
-/** What a server learns from the stream of its relay engine. */
+/** An event from the stream of a relay engine. */
 export type Notice =
-  /** Another server's voids. They precede their blanks, or come with a whole version. */
+  /** Another server's voids. They precede the placeholders of those changes, or come with a whole version. */
   | {
       readonly kind: 'voids'
       readonly of: DataClass
@@ -175,7 +175,7 @@ export type Body =
   /** The sender has ended sync with its follower, which must follow again. */
   | { readonly kind: 'again' }
   | { readonly kind: 'unfollow' }
-  /** New voids. They precede their blanks. */
+  /** New voids. They precede the placeholders that replace the rejected changes. */
   | {
       readonly kind: 'voids'
       readonly of: DataClass
@@ -186,11 +186,11 @@ export type Body =
   | { readonly kind: 'taken'; readonly of: DataClass; readonly dots: CausalContext }
   /** The sender has ignored submits, and waits for a restart. */
   | { readonly kind: 'resend'; readonly of: DataClass; readonly isSplit: boolean }
-  /** The authority neither accepts nor voids an entry. */
+  /** The authority refuses an entry without recording a void, so another sender can still get it accepted. */
   | { readonly kind: 'drop'; readonly of: DataClass; readonly reason: Reason }
   /** Asks for `saved` about dots that were not submitted to the authority. */
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
-  /** The only server has saved these dots, or a majority of the members. Then `by` says which member has which. */
+  /** The only server, or a majority of the members, has saved these dots. `by` lists them per member. */
   | { readonly kind: 'saved'; readonly of: DataClass; readonly dots: CausalContext; readonly by: readonly SavedBy[] }
   /** An edge has allowed and saved these entries. */
   | { readonly kind: 'accepted'; readonly of: DataClass; readonly dots: CausalContext }

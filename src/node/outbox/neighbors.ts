@@ -62,7 +62,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   const before = followerOf(context, of)
   let { shown, outbox } = before
   let [received, provisional] = [emptyContext(), emptyContext()]
-  // The sender has not settled, and its entries build on a void or vetoed change.
+  // Block a sender whose entries still build on a change that is rejected here.
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
   let needs = context.outbox.decides && hasDots(vetoed) ? vetoed : undefined
   let isBlocked = needs !== undefined || !contextsDisjoint(standing, ledger.voids)
@@ -72,11 +72,11 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
       isFromEdge && ownerOf(authorOf(sent.delta)) !== ownerOf(context.self) ? { ...sent, isForeign: true } : sent
     const isHeld = contextLeq(dots, outbox.dots)
     const isVoidHere = !contextsDisjoint(dots, ledger.voids) || !contextsDisjoint(dots, outbox.voids)
-    // One of the two has not settled yet. It will, and then the sender restarts.
+    // One of the two has not processed the rejection yet. Once it has, the sender resubmits.
     const isUnsettled = isVoidHere ? !entry.isVoid : entry.isVoid && isHeld
     isBlocked = isUnsettled
     if (isUnsettled) {
-      // The authority may also accept it, if it got there another way.
+      // Wait for the verdict: the authority may still accept the entry from another sender.
       if (context.outbox.decides || isFromEdge) needs ??= contextLeq(dots, confirmed.seen) ? undefined : dots
       break
     }
@@ -122,8 +122,8 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
 }
 
 /**
- * Returns why the server has refused an entry without a verdict. Dots are also doubtful if it has merely lost them.
- * Their entry must reach it again, because a drop would end the writer and its later changes.
+ * Returns the reason if the server has refused an entry without a verdict. `doubtful` also has dots that the server has
+ * merely lost. Those must be resubmitted, because dropping them would discard their writer's later changes too.
  */
 function whyDropped(context: StepContext, of: DataClass, dots: CausalContext): Reason | undefined {
   if (contextsDisjoint(dots, followerOf(context, of).doubtful)) return undefined
@@ -201,7 +201,7 @@ function withChange(
   return after
 }
 
-/** Looks after the neighbors of a follower at the end of a step. */
+/** Runs after each step: checks the size of the outbox, and resumes waiting neighbors. */
 export function tendNeighbors(context: StepContext, settings: OutboxSettings, before: OfNode): void {
   const { expectsServer, contacts } = context.outbox
   const hasSinks = !expectsServer && [...contacts.values()].some(({ isSink }) => isSink)
@@ -216,7 +216,7 @@ export function tendNeighbors(context: StepContext, settings: OutboxSettings, be
  */
 function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
   const { asked, eventual, causal } = contactOf(context, name)
-  // A timer looks after a repair that waits.
+  // A deferred repair is resumed by its own timer.
   if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))
     answerFollow(context, settings, name, asked)
   for (const of of classes) {

@@ -32,9 +32,9 @@ export const overturnedBy = (old: Base, next: Base): CausalContext =>
   commonDots(subtractContexts(next.ledger.voids, old.ledger.voids), old.version.seen)
 
 /**
- * Returns the dots of the entries that would have another effect on `next` than their authors saw on `old`. An entry
- * that the server had confirmed and has lost too counts only if it has an overturned total, which would cancel that
- * writer's later counts.
+ * Returns the dots of the entries that would have a different effect on `next` than their authors saw on `old`. An
+ * entry that was itself confirmed and lost counts only if it holds a counter total with an overturned amount, which
+ * would cancel that writer's later increments.
  */
 export function dependentOn(
   type: AnyCrdt,
@@ -52,7 +52,7 @@ export function dependentOn(
   }, found)
 }
 
-/** Like `dependentOn`, if each author had seen all earlier entries. */
+/** Like `dependentOn`, assuming that each author had seen all earlier entries. */
 function dependentInOrder(
   type: AnyCrdt,
   overturned: CausalContext,

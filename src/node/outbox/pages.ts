@@ -30,7 +30,7 @@ export interface Page {
   readonly count: number
   /** The join of its entries. */
   readonly delta: Delta<AnyCrdt>
-  /** The dots of its void entries. */
+  /** The dots of its rejected entries. */
   readonly voids: CausalContext
   /** The entries, which take a fiftieth of the memory as bytes. */
   readonly bytes: Uint8Array
@@ -46,7 +46,7 @@ export interface Outbox {
   readonly recentFirst: number
   /** The dots of all entries. */
   readonly dots: CausalContext
-  /** The dots of the void entries, including dropped ones. */
+  /** The dots of the rejected entries, including those that have left the outbox. */
   readonly voids: CausalContext
 }
 
@@ -89,7 +89,10 @@ export function withPage(outbox: Outbox, page: Page): Outbox {
   }
 }
 
-/** Joins at least one entry. The changes of one writer in a row need no context between the first and the last. */
+/**
+ * Merges one or more entries into one delta. Consecutive changes of one writer take a fast path without intermediate
+ * causal contexts.
+ */
 export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]): Delta<AnyCrdt> {
   const deltas = entries.map(({ delta }) => delta)
   const marks = marksInRow(deltas)
@@ -113,7 +116,7 @@ export function joinOf(type: AnyCrdt, entries: readonly Pick<Entry, 'delta'>[]):
   return makeDelta<AnyCrdt>(true, seen, ahead, mapOfOne(seen.ids, retain(id, marks, runs)), stamp, state)
 }
 
-/** Returns the marks before, between and after several changes, if each was made right after the previous one. */
+/** Returns the hash chain that spans several changes, or undefined unless each directly follows the previous one. */
 function marksInRow(deltas: readonly Delta<AnyCrdt>[]): readonly Mark[] | undefined {
   const marks = deltas[0]?.chains.values[0]?.slice(0, 1) ?? []
   const isRow = deltas.every(({ names, seen, chains, stamp }, at) => {
@@ -126,8 +129,8 @@ function marksInRow(deltas: readonly Delta<AnyCrdt>[]): readonly Mark[] | undefi
 }
 
 /**
- * Joins by halves, because each join copies the insertions that wait for their neighbors. Appending to a few items is
- * quicker.
+ * Merges by divide and conquer, because each merge copies the insertions whose anchors are absent. For a few items,
+ * appending is faster.
  */
 function joinAll<Item>(items: readonly Item[], join: (a: Item, b: Item) => Item, from = 0, to = items.length): Item {
   const middle = to - from > 16 ? (from + to) >> 1 : to - 1

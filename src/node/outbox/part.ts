@@ -86,7 +86,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       if (context.members.members.includes(context.self)) scheduleCompaction(context, settings, before)
       afterEvent(context, settings, before)
     },
-    // The next node of a follower reads this one's state when it starts.
+    // A follower hands over nothing: its next node reads this one's state when it starts.
     handOver: state => (state.outbox.role === 'follower' ? [] : joinsOf(state)),
   }
   return part as Part
@@ -113,7 +113,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
   const isCloser = options.hasPeers && raiseContacted(context, 'none')
   for (const { of, ...found } of stored) {
     if (editionOf(context[of].sync.replica.seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
-      // The data of the previous node may have to be set aside, and cannot wait for code.
+      // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
       const code = settings.oldStorage()
       if (role === 'authority') code.restoreWriters(context, settings[of], event)
     }
@@ -202,16 +202,16 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
     if (isOpen && followerOf(context, of).reset !== undefined)
       settings.settling().finishReset(context, settings, of, upstream)
   if (isServing) settings.serving().tendNeighbors(context, settings, before)
-  // Half the time, because the authority gathers again before it broadcasts.
+  // Half the batch time, because the authority batches again before it broadcasts.
   const gatherMs = settings.batchMs / 2
-  // A single change leaves at once. Those that follow it closely gather.
+  // A single change is sent at once. Changes that follow it closely are batched.
   const isBurst = classes.some(of => {
     const old = before.outbox[of].follower
     const isNew = old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
     const sentMs = upstream === undefined ? undefined : contactOf(context, upstream)[of].sentMs
     return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
   })
-  // An edge looks at all its clients once for many events. The end of that timer is no such event.
+  // With many peers, one timer batches the scan over all of them. Its own expiry must not start it again.
   if (isBurst || (contacts.size > fewContacts && context.outbox !== before.outbox && !before.outbox.timers.submit))
     startTimer(context, 'submit', gatherMs)
   else if (!context.outbox.timers.submit && contacts.size <= fewContacts) submitAll(context, settings)

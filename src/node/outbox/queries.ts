@@ -68,12 +68,12 @@ export function heldElsewhere(state: NodeState, types: Types, of: DataClass): Ca
   return joinContexts(known, subtractContexts(shownOf(state, of).seen, unsent))
 }
 
-/** The fate of a change as a follower knows it. */
+/** The status of a change, as far as this store knows. */
 export type Fate =
   | { readonly kind: 'pending' | 'provisional' | 'accepted' }
   | { readonly kind: 'rejected' | 'dropped' | 'doubtful'; readonly reason: string }
 
-/** Returns undefined where the ledger and the outbox say nothing about a dot. */
+/** Returns the status of the change with a dot, or undefined if neither the ledger nor the outbox determines it. */
 export function fateIn(state: NodeState, types: Types, of: DataClass, { id, counter }: Dot): Fate | undefined {
   const { ledger, unsavedVoids, reasons, follower } = state.outbox[of]
   const has = (dots: CausalContext): boolean => hasSeen(dots, id, counter)
@@ -82,10 +82,10 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   const isDoubtful = follower && has(follower.doubtful)
   const reason = isVoid || isDoubtful || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
   if (isVoid) return { kind: 'rejected', reason: reason ?? 'The server rejected the change.' }
-  // A dropped change has no void, so another store that holds it can still get it accepted.
+  // The server recorded no rejection, so another store that holds the change can still get it accepted.
   if (reason !== undefined)
     return { kind: 'dropped', reason: `The server refused the change, but keeps no record of that. ${reason}` }
-  // Only the entry of a change shows whether it wrote to a field that lacks its dots.
+  // Without the entry, it is unknown whether the change wrote to a field that the server has lost.
   const isMissing = has(missingAnywhere(ledger))
   if (isDoubtful || (isMissing && !(follower && has(follower.outbox.dots))))
     return { kind: 'doubtful', reason: 'The server has lost the change, and may not have all of it back.' }

@@ -1,7 +1,4 @@
-/**
- * The messages that a plain client never gets: those of an authority's clients, of equals, and of a follower's
- * neighbors.
- */
+/** Routing. */
 
 import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
@@ -25,13 +22,13 @@ import { type Contact, newContact } from './state'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
-/** A client sends no `hello`. */
+/** A peer without a `hello` is recorded as a follower, because clients send none. */
 function isFollower(context: StepContext, name: string): boolean {
   if (contactOf(context, name).hello === undefined) setContact(context, name, { hello: clientHello() })
   return contactOf(context, name).hello?.role === 'follower'
 }
 
-/** Routes a message by this store's role, and by what its sender is to it. */
+/** Routes a message by the roles of this store and of the sender. */
 export function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
   const { event, isDirect, isSink, source } = contact
   const from = event.peer
@@ -54,12 +51,12 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
   const { role } = context.outbox
   const contact = contactOf(context, from)
   if (body.kind === 'hello') {
-    // The peer has seen a new connection where this store has not.
+    // The peer has reconnected without this store noticing.
     const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
     if (isRenewed) connectAgain(context, settings, contact)
     setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
     if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
-    // What was sent to it under its previous role means nothing now.
+    // Messages that were sent to the peer in its previous role are obsolete.
     if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
       // If it seemed to be a second server, the upstream has not compared all data.
       if (from === context.outbox.upstream || contact.hello.role === 'authority') endLinks(context, settings)
@@ -105,7 +102,7 @@ export function receiveAsNeighbor(context: StepContext, settings: OutboxSettings
   }
 }
 
-/** Starts over with a peer that has seen a new connection. */
+/** Resets the state of a peer that has reconnected. */
 function connectAgain(context: StepContext, settings: OutboxSettings, { event }: Contact): void {
   const { peer } = event
   const before = contactOf(context, peer)

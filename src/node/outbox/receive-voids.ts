@@ -10,7 +10,10 @@ import { adoptLedger } from './follow'
 import type { Reason } from './messages'
 import type { OutboxSettings } from './settings'
 
-/** Returns false if the voids contradict confirmed state, which only those of a neighbor can. */
+/**
+ * Adds new voids to the ledger. Returns false if they contradict confirmed state, which only those from another
+ * follower can.
+ */
 export function receiveVoids(
   context: StepContext,
   settings: OutboxSettings,
@@ -20,7 +23,7 @@ export function receiveVoids(
   const before = reset?.ledger ?? context.outbox[of].ledger
   if (!contextsDisjoint(subtractContexts(dots, before.voids), context[of].sync.replica.seen)) return false
   const ledger = { ...before, voids: joinContexts(before.voids, dots) }
-  // An edge knows better than its server why it has vetoed an entry.
+  // An edge server keeps its own reason for a rejection that it has requested, which is more specific.
   const vetoes = context.outbox.isEdge ? context.outbox[of].reasons : []
   const news = reasons.filter(({ dots }) => !vetoes.some(veto => sameContexts(veto.dots, dots)))
   keepReasons(context, of, news)

@@ -21,7 +21,7 @@ import { dropSaved, showConfirmed } from './shown'
 
 export type Message = ClassMessage | OutboxMessage
 
-/** Returns a function that takes back all that the step does from now on. */
+/** Returns a function that rolls the step back to this point. */
 export function checkpoint(context: StepContext): () => void {
   const { eventual, causal, outbox, partial, token } = context
   const [effects, gained] = [context.effects.length, context.gained.length]

@@ -39,12 +39,12 @@ import { contactLevels, type OutboxDisk } from './state'
 
 const ledgerMark = 0x6c656431
 const outboxMark = 0x6f757431
-/** A follower's provisional entries follow, or an authority's holds. */
+/** More dots follow: `Follower.provisional`, or a server's `holds`. */
 const hasMoreFlag = 4
 const isEdgeFlag = 8
 const hasVoidedFlag = 16
 
-/** This many reasons of a follower, or voids of an authority, keep their details across a restart. */
+/** The details of this many rejections survive a restart. */
 const storedReasons = 100
 
 export const ledgerKey = (of: DataClass): string => `${of}/ledger`
@@ -149,7 +149,7 @@ export function outboxSaved(context: StepContext, of: DataClass, token: number):
   return true
 }
 
-/** What a follower had stored. */
+/** The persistent part of a follower's state. */
 export interface Stored {
   readonly outbox: Outbox
   /** Undefined if the storage was not a follower's. */

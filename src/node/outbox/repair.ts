@@ -85,11 +85,12 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
   const delta = withFittingStamps(judging, held.replica, unfitted)
   const isRestamped = delta.state !== unfitted.state
-  // An import has no verdicts to compare. What an edge has taken from its clients, it holds as accepted.
+  // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
   const voids = joinContexts(repair.ledger.voids, commonDots(undecided, held.ledger.voids))
   const ledger = { ...repair.ledger, voids: commonDots(voids, delta.seen) }
-  // A repair without history still has all that its changes show. One without some rows has none of their map.
+  // A sender without edit history still has the visible content. One with only some rows of a map cannot restore that
+  // map.
   const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
   const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
   // A client of an earlier release could not change the fields that it lacked.
@@ -100,7 +101,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     hasTooManyWriters(judging, held, next) ? held : next,
     gains.length > 0 ? [{ dots: emptyContext(), reason, data: gains.map(({ name }) => name) }] : [],
   ]
-  // A server that could not restore its retired writers would count them twice.
+  // If compaction has folded old writers into this state, merging their changes again would count them twice.
   const isRetired = !isSameEdition && editionOf(held.replica.seen) !== ''
   const news = subtractContexts(delta.seen, held.replica.seen)
   const { offered, deferred } = contactOf(context, from)[of]
@@ -126,7 +127,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
       : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
   // The sender must get these dots together with their voids, which stay secret until they are saved.
   const waitMs = othersMs || (contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : lookMs)
-  // The other server's changes are final, so they must not get another form here.
+  // The other server's changes are final, so they must be taken unchanged or not at all.
   if (repair.isPassedOn && (!isWhole || isRestamped)) {
     refusePassedOn(judging, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)
     return
@@ -138,7 +139,8 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     startTimer(context, 'repairs', lookMs)
     return
   }
-  // A stream cannot say that dots are missing. And a server that is away has them whole, unless they are an import.
+  // A relay's stream cannot record missing dots. An unreachable server may still have the complete changes, unless they
+  // are an import.
   const isRefused = settings.options.isRelayed
     ? !haveSameMissing(next.ledger, held.ledger)
     : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
@@ -160,8 +162,8 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
 }
 
 /**
- * Marks the form in which a repair has brought new changes. Only a whole one keeps the sender's markers, because
- * entries may fill the rest of a partial one in another form.
+ * Adds the rewrite markers (`agreement.ts`) for the changes that a repair has restored. Only a complete repair keeps
+ * the sender's markers, because differently rebased entries may fill the rest of a partial one.
  */
 function withMarkers(
   { settings }: Judging,
@@ -402,9 +404,9 @@ function filled(
 ): Confirmed | Rejection {
   const { settings, of } = judging
   const { type } = settings[of]
-  // Later insertions may hang on the tombstones of a lost blank, which needs no permission.
+  // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
   const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
-  // A vetoed entry is not in the form that was accepted.
+  // The sender has altered a void or vetoed entry since it was accepted.
   if (settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank)) return { reason: otherVerdicts, data: [] }
   const fitting = withFittingStamps(judging, held.replica, delta)
   const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
@@ -440,8 +442,8 @@ function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt
 }
 
 /**
- * Makes a repaired state the server's. Only news without missing dots can travel by anti-entropy; otherwise all
- * followers compare again.
+ * Installs a repaired state. If the missing dots are unchanged, anti-entropy spreads the new changes. Otherwise all
+ * followers repeat their handshake.
  */
 function adopt(
   { context, settings, of }: Judging,

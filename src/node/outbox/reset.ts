@@ -58,15 +58,15 @@ export function repairOrReset(
     const { ledger, lacks } = claimOf(context, settings[of])
     const { seen, ledger: overturned } = verdicts[of]
     const contact = contactOf(context, from)
-    // A neighbor loses its path while it passes a repair on. If the authority refuses that, two neighbors would get it
-    // in turn for ever.
+    // Offer each state only once. A neighbor loses its upstream while it forwards a repair, so a refused repair would
+    // alternate between two neighbors forever.
     if (!isServer(context.outbox, contact)) {
       if (contact[of].offered !== undefined && sameContexts(contact[of].offered, replica.seen)) continue
       setLink(context, from, of, { offered: replica.seen })
     }
     const isWhole = !hasDots(seen) || hasDots(missingAnywhere(ledger)) || editionOf(replica.seen) !== ''
     const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
-    // Only a whole state shows the upstream that a total includes an amount which it has rejected.
+    // Only the whole state reveals to the upstream that a counter total includes a rejected amount.
     const bytes = encodeQuickly(type, news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(replica))
     postInOrder(context, settings, from, {
       kind: 'repair',
@@ -107,10 +107,10 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     subtractContexts(held, outbox.dots),
     subtractContexts(replica.seen, missingAnywhere(ledger)),
   )
-  // Counter sums must never fall back under one writer.
+  // A writer whose changes are lost is replaced, because its counter totals must never decrease.
   const id = getOf(lost, shown.id) === undefined ? shown.id : writerIn(context, of, lifeIn(context.moment))
   if (of === 'causal') context.past = emptyContext()
-  // Without its void, a reason would stand for a drop.
+  // Forget the reasons of lost voids. `queries.ts` would report those changes as dropped.
   const lostVoids = [ledger.voids, outbox.dots].reduce(subtractContexts, base.ledger.voids)
   const reasons = context.outbox[of].reasons.filter(({ dots }) => contextsDisjoint(dots, lostVoids))
   setClass(context, of, { ledger, reasons })
@@ -159,8 +159,8 @@ function replaceOnDisk(context: StepContext, settings: ClassSettings): void {
 }
 
 /**
- * Changes that were restored in all fields are doubtful no more. Those whose voids the authority has forgotten become
- * so.
+ * Updates the changes whose outcome is unknown: removes the fully restored ones, and adds those whose rejection the
+ * server has forgotten.
  */
 function doubtfulAfter(
   { ledger, lacks }: Reset,
@@ -195,7 +195,7 @@ function reportRefusals(
     return ids.some(id => writers.has(id))
   }
   for (const { dots, data, reason } of refusals) {
-    // A refusal with dots names a field that has become hidden, whether it had news or not.
+    // A refusal with dots names a field that has become hidden, whether or not it had new changes.
     const isAffected = hasDots(dots)
       ? data.some(name => namesWriter(name, commonDots(dots, unverified)))
       : !contextsDisjoint(lost, unverified) || data.some(name => namesWriter(name, own))

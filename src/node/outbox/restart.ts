@@ -1,6 +1,4 @@
-/**
- * Restarts a follower's sync when it has stalled, for example after one of several connections to a peer has closed.
- */
+/** Restart. */
 
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
@@ -9,7 +7,10 @@ import { endLinks } from './follow'
 import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 
-/** A neighbor that did not agree may agree by now. */
+/**
+ * Restarts a stalled sync, for example after one of several connections to a peer has closed. It also retries neighbors
+ * whose state was incompatible.
+ */
 export function restartSync(context: StepContext, settings: OutboxSettings): void {
   const { stall, upstream, contacts } = context.outbox
   const isUndecided = classes.some(of => followerOf(context, of).hasPending)

@@ -1,7 +1,7 @@
 /**
- * Marks the changes that a server has rebased or restamped. Another server may give the same dots another form, and no
- * merge would show that. A marker is a void under the id `~rewritten<server>#<writer>`, with the counters of the
- * changes.
+ * A *marker* records that a server has rewritten a change, by rebasing it or lowering its timestamp. Another server may
+ * rewrite the same dots differently, and no merge would notice. It is stored as a void of the writer
+ * `~rewritten<server>#<writer>`, with the counters of the changes.
  */
 
 import {
@@ -18,14 +18,14 @@ import { hashWriter } from '../../codec/hash-writer'
 import { memoByIdentity } from '../../core/base/memo'
 import { commonDots, hasDots, rewriteName } from './ledger'
 
-/** An id has no room for two others. */
+/** Ids are hashed, because two of them do not fit into the id of a marker. */
 function hashOf(writer: ReplicaId): number {
   const hash = hashWriter(0)
   hash.id(writer)
   return hash.hash() + 1
 }
 
-/** Returns the markers with which one life of a server claims its own form of some changes. */
+/** Returns the markers which record that a server instance has rewritten some changes. */
 export function markersOf(server: ReplicaId, dots: CausalContext): CausalContext {
   if (!hasDots(dots)) return dots
   const name = rewriteName + hashOf(server)

@@ -22,7 +22,7 @@ export function assumedHello(role: Hello['role'], decides: boolean): Hello {
 export function firstRole({ self, members, outbox }: StepContext, { options, eventual }: OutboxSettings): Role {
   if (options.isRelayed || votersOf(members).includes(self)) return 'authority'
   if (outbox.decides) return outbox.isEdge ? 'follower' : 'authority'
-  // Its changes can never meet a server.
+  // Without a storage and peers, its changes can never reach a server.
   return eventual.isVolatile && !options.hasPeers ? 'equal' : 'follower'
 }
 
@@ -33,14 +33,13 @@ function isPlain({ self, members, partial, outbox }: StepContext): boolean {
   if (role === 'authority') return true
   if (decides || votersOf(members).includes(self)) return false
   if (role === 'equal') return partial.lacks.length === 0
-  // An edge may still have the provisional entries, and then submits them first.
+  // An edge server may still hold the entries that it has accepted, and should submit them first.
   const hasLeftEdge = classes.some(of => hasDots(followerOf({ outbox }, of).provisional))
   return [...contacts.values()].every(({ hello }) => hello?.role === 'authority' && !hasLeftEdge)
 }
 
 /**
- * Brings the role and all links up to date, after the members have changed, or a peer has come, gone or announced
- * something.
+ * Updates the role and all links after the members have changed, or a peer has connected, disconnected or sent `hello`.
  */
 export function arrange(context: StepContext, settings: OutboxSettings, name?: string): void {
   if (!isPlain(context)) settings.serving().arrangeAll(context, settings, name)

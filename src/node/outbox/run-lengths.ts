@@ -1,6 +1,6 @@
 /**
- * Guesses where the next void of a submit is. A run that ends before it needs one check. A run that fails wastes the
- * rebasing of its later entries.
+ * Chooses how many submitted changes a server checks at once, by predicting the next rejection. A run that ends before
+ * it needs one check. A run that includes it wastes the rebasing of its later entries.
  */
 
 import type { AnyCrdt } from '../../types/contract'
@@ -19,7 +19,7 @@ export function runLengths({ children }: AnyCrdt, entries: readonly Entry[]): Ru
   const kinds = entries.map(({ delta: { state } }) =>
     children.reduce((hash, [, { bottom }], at) => (state[at] === bottom ? hash : (31 * hash + at + 1) | 0), 0),
   )
-  // True for a kind whose entries have all been void, as after the loss of a permission.
+  // True for a set of fields whose entries have all been rejected, as after the loss of a permission.
   const isSuspect = new Map<number | undefined, boolean>()
   const surprises: number[] = []
   return {
@@ -39,7 +39,7 @@ export function runLengths({ children }: AnyCrdt, entries: readonly Entry[]): Ru
   }
 }
 
-/** Returns the length of a run from `at` on, given the positions of earlier voids. */
+/** Returns the length of a run from `at` on, given the positions of earlier rejections. */
 function lengthAfter(voids: readonly number[], at: number): number {
   const [last = -1, second = -1, third] = [voids.at(-1), voids.at(-2), voids.at(-3)]
   // A loop that makes one forbidden change in each pass will probably go on doing so.

@@ -1,6 +1,6 @@
 /**
- * Tells followers when their entries are saved: by the only server, by a majority of the members, or in the stream of a
- * relay engine.
+ * Notifies followers (clients and edge servers) when their changes are saved: by the only server, by a majority of the
+ * members, or in the stream of a relay engine. Changes are identified by their dots: writer id and counter.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -23,7 +23,7 @@ import type { OutboxSettings } from './settings'
 export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
   votersOf(members).filter(name => name !== self)
 
-/** Returns which of some dots are safe, and with several members which of them each has saved. */
+/** Returns the durable part of `dots`. With several members, it also lists the part that each has saved. */
 function savedAmong(
   context: StepContext,
   settings: OutboxSettings,
@@ -68,7 +68,7 @@ export function addAwaited(
   if (!hasDots(dots)) return
   const { awaiting } = context.outbox
   const awaits = joinContexts(contactOf(context, name)[of].awaits, dots)
-  // Dots that have not arrived yet take no memory otherwise.
+  // No other limit bounds the memory for dots that have not arrived.
   const unseen = subtractContexts(awaits, shownOf(context, of).seen)
   if (unseen.values.reduce((sum, runs) => sum + runs.length, 0) > unseenMax)
     throw limitError('The peer waits for too many unknown changes.')

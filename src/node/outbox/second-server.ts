@@ -35,7 +35,7 @@ export function isSecondServer({ outbox, members, partial }: StepContext, name: 
   return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
 }
 
-/** Keeps a sync machine from offering a server what that seems to lack. */
+/** Stops anti-entropy from sending to a server, by reporting backpressure. */
 export function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
   const out = (context[of].sync as SyncState<AnyCrdt>).peers.get(name)?.out
   if (out?.isSlow === false) tell(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
@@ -68,8 +68,8 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
 }
 
 /**
- * Offers the confirmed changes that none of the servers has as an ordinary repair, which ends in a reset if it is
- * refused. Passing them on would leave this store ahead for ever. Returns false if there are none.
+ * Offers the confirmed changes that all servers lack as an ordinary repair, which ends in a reset if it is refused.
+ * With `passOn`, a refusal would leave this store diverged forever. Returns false if there are none.
  */
 function offerLost(context: StepContext, settings: OutboxSettings): boolean {
   const { contacts, upstream } = context.outbox

@@ -39,7 +39,7 @@ export interface OutboxSettings extends Replicated, OutboxCode {
   readonly options: Topology
 }
 
-/** A follower's message about one class. */
+/** The arguments for handling a peer's message about the eventual or the causal data. */
 export interface Judging {
   readonly context: StepContext
   readonly settings: OutboxSettings
@@ -52,11 +52,11 @@ export interface Base {
   readonly version: Delta<AnyCrdt>
   readonly ledger: Ledger
   readonly lacks: FieldSet
-  /** The voids that the application knows already. */
+  /** The rejections that were already reported to the application. */
   readonly reported?: CausalContext
   /** The initial content that this state has, and its replacement lacks. */
   readonly lostSeeds?: readonly Seed[]
-  /** The entries that depend on a change which this state has, and its replacement has voided. */
+  /** The entries that depend on a change which this state has, and its replacement has rejected. */
   readonly vetoed?: CausalContext
 }
 

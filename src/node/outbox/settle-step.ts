@@ -33,9 +33,9 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   /** False if all entries have one writer, who then saw every void. */
   readonly hasSeveralWriters: boolean
   readonly voids: CausalContext
-  /** The changes of this pass whose undo would bring back a void change. */
+  /** The changes of this pass whose undo would restore rejected content. */
   readonly irreversible: CausalContext
-  /** Only if the versions have missing dots: their ledger, and the join of the void changes as they were made. */
+  /** Set only if the server has lost content: the ledger, and the merged original forms of the rejected changes. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
 
@@ -65,7 +65,7 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   return { was: base, now: base, trail: undefined, hasSeveralWriters, voids, irreversible: emptyContext(), hasUndo }
 }
 
-/** Tells a pass which dots its versions lack. */
+/** Adds the ledger to a pass if it lists lost content. */
 export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger): P {
   return hasDots(missingAnywhere(ledger)) ? { ...pass, loss: { ledger, rejected: emptyDelta(type) } } : pass
 }
@@ -99,12 +99,12 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 }
 
 /**
- * Like `rebased`, for a follower. Whether an entry can be rebased depends on the version: another user may have created
- * the same row meanwhile, and another tab may get the entry accepted. So a failure only earns a veto, and the entry
+ * Like `rebased`, for a follower. A failed rebase is not final: another user may have created the same row meanwhile,
+ * and another tab may get the entry accepted. So the entry is only *vetoed*: it asks the server for a rejection, and
  * stays until the verdict.
  *
- * An undo of a void change is void at once, unless it has a veto or also reverts a change outside `decided`. Without
- * the undo, a repeated removal would become empty, and could not take the place of that change if it is rejected too.
+ * An undo of a void change is void at once, unless it is vetoed or also reverts a change outside `decided`. Without the
+ * undo, a repeated removal would become empty, and could not replace that change if it is rejected too.
  */
 export function rebasedOrVetoed(type: AnyCrdt, pass: Pass, entry: Entry, decided: CausalContext): Entry | string {
   const form = rebased(type, pass, entry)

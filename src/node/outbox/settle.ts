@@ -82,7 +82,7 @@ export function settleOutbox(
   const found: Reason[] = []
   let pass = withLoss(type, startPass(start, ledger.voids, open), baseLedger)
   let outbox = emptyOutbox(endOf(before))
-  // The rejected changes in hidden fields. Their join spares most entries a check against each.
+  // The rejected changes in hidden fields. Testing their join first avoids most checks against each one.
   const hidden: Delta<AnyCrdt>[] = []
   let rejected = emptyDelta(type)
   const moved: string[] = []
@@ -164,7 +164,10 @@ function warnOfMoves(context: StepContext, fields: readonly string[]): void {
   context.effects.push({ kind: 'warning', text })
 }
 
-/** Adds each seed to the first edit of its field. Otherwise that edit would replace the initial content. */
+/**
+ * Adds each lost seed (the initial content of a field) to the first edit of that field, which would otherwise replace
+ * it.
+ */
 function withSeeds(type: AnyCrdt, entries: readonly Entry[], seeds: readonly Seed[]): readonly Entry[] {
   if (seeds.length === 0) return entries
   let left = seeds
@@ -208,8 +211,7 @@ function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old
   if (contextsDisjoint(voids, old.version.seen)) return old
   const entries = allEntries(type, outbox, schemasOf(context))
   const version = withoutDots(next.version, voids)
-  // A total that was accepted in its rebased form hides the amount of the void before it, so no later total can be
-  // corrected.
+  // A counter total that was accepted after a rebase hides the rejected amount, so no later total can be corrected.
   const covered = entries
     .slice(entries.findIndex(entry => isIn(voids, entry)))
     .filter(({ delta, isVoid }) => !isVoid && isDecided(type, version.seen, next.ledger, delta))
@@ -235,8 +237,8 @@ export function needsHidden(type: AnyCrdt, rejected: Delta<AnyCrdt>, { delta }: 
 const keyOf = (dots: CausalContext): string => `${dots.ids[0]} ${dots.values[0]?.[0]}`
 
 /**
- * Removes entries that the authority neither accepts nor voids. A store with a server of its own may have other
- * permissions than its neighbors, so among them it believes only the author.
+ * Removes entries that the server has refused without a verdict. A store with its own server connection may have other
+ * permissions than its neighbors, so among them it trusts only the author.
  */
 export function dropEntry(
   context: StepContext,
@@ -253,8 +255,8 @@ export function dropEntry(
   const { outbox, doubtful, shown } = followerOf(context, of)
   // The authority had accepted it, and has lost some of its fields since.
   const isLost = contextLeq(reason.dots, confirmedOf(context, of).seen)
-  // Its dots stay unused, so its writer ends here. The sender may write nothing, so the later entries are forbidden
-  // too.
+  // The dropped dots leave a gap, so their writer cannot continue. The sender may write nothing, so the later entries
+  // are forbidden too.
   const dots = commonDots(
     outbox.dots,
     isLost ? reason.dots : mapReplicas(reason.dots, runs => [runs[0] as number, counterMax]),

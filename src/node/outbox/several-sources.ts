@@ -77,14 +77,14 @@ export function receiveFittingSync(
   } else showJoined(context, settings)
 }
 
-/** Handles any other message to a follower that is no plain client. */
+/** Handles an outbox message, and then checks the other sources against the new ledger. */
 export function receiveFittingBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   if (body.kind === 'voids') receiveSourceVoids(context, settings, from, body)
   else if (body.kind === 'answer' && from === context.outbox.upstream)
     receiveUpstreamAnswer(context, settings, from, body)
   else receiveAsFollower(context, settings, from, body)
   if (body.kind !== 'voids' && body.kind !== 'answer') return
-  // Not the sender: until its handshake arrives, the sync machine may still know it from an earlier life.
+  // Skip the sender: until its handshake arrives, the sync machine may describe an earlier instance of it.
   for (const name of context.outbox.contacts.keys())
     if (name !== from && classes.some(of => contradicts(context, settings, name, of)))
       compareAgain(context, settings, name)
@@ -134,8 +134,8 @@ export function openMutual(
     endLinks(context, settings)
     return
   }
-  // A merge would drop a removal that waits here. The link stays closed: the source would only give the same answer
-  // again.
+  // A merge would drop a removal whose target the source has lost. The link stays closed, since a retry would get the
+  // same answer.
   if (classes.some(of => waitsForMissing(context[of].sync.replica, verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
@@ -156,7 +156,7 @@ function addLedger(context: StepContext, settings: OutboxSettings, from: string,
   const ledger = joinLedgers(ours, announced(theirs))
   const lacksMore = !haveSameMissing(ledger, ours.ledger)
   for (const [name, { source, isSink }] of context.outbox.contacts) {
-    // Only an answer carries missing dots, so those who follow this store must ask again.
+    // Only `answer` carries missing dots, so this store's followers must repeat their handshake.
     if (lacksMore && isSink && name !== from) endLink(context, settings, name)
     else if (source?.ledgers?.[of] === undefined) noteLedger(context, name, of, ours.ledger)
   }

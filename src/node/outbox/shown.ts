@@ -26,8 +26,8 @@ export function setReplica(context: StepContext, settings: ClassSettings, replic
 }
 
 /**
- * Makes the replica confirmed state. The application's writer moves to the shown replica, so its changes may come back
- * as news.
+ * Turns the replica into confirmed state. The application's writer id moves to `shown`, so that confirmed state can
+ * receive its changes like remote ones.
  */
 export function startFollower(
   context: StepContext,
@@ -74,9 +74,9 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
     return
   }
   const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
-  // Without history, an own change comes back with the facts that this store lacked to apply it.
+  // With `history: false`, the confirmed form of a local change can carry history that this store lacked.
   const mayDiffer = !isExact || hasField(lacksOf(context, settings), historyOf(of))
-  // A merge would take single rows for deleted, since a delta does not have them.
+  // Deltas omit the rows of partly loaded maps, so a merge would treat those as deleted.
   const next =
     (decides && mayDiffer) || 'rows' in context
       ? undefined

@@ -101,7 +101,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   if (isEmpty(hidden)) tell(context, settings[of], told)
   else settings.peers().joinCopy(context, settings[of], hidden, told)
   const { seen } = asked.claims[of]
-  // Only the disks of members count, and a follower is none.
+  // Only the disks of members count, and a follower is not a member.
   const sync = {
     kind: 'hello',
     session: asked.sessions[of],
@@ -199,7 +199,7 @@ function verdictOn(
     return { ...verdict, ledger: shown, reasons, doubtful }
   }
   if (!canReset) return undefined
-  // With missing dots, a difference would not do: the follower sends all that it has.
+  // If this store has lost content, a delta is not enough, so the follower must send its whole state.
   const known = hasDots(missingAnywhere(ledger)) ? emptyContext() : ours.seen
   if (hasNews && !hasRepaired) {
     const voids = commonDots(subtractContexts(publishedLedger(context, of).voids, theirs.ledger.voids), theirs.seen)
@@ -232,7 +232,7 @@ function reasonsFor(
   )
 }
 
-/** Sends new voids to all followers and equal servers. It must precede their blanks. */
+/** Sends new voids to all followers and equal servers. Call it before merging the placeholders of those changes. */
 export function publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void {
   for (const [name, contact] of context.outbox.contacts)
     if (contact.isSink || (isEqualServer(context.outbox, contact) && !contact.event.hidden?.length))

@@ -13,12 +13,12 @@ import type { Follower } from './state'
 const stallMs = 10_000
 const stallDoublingsMax = 5
 
-/** Describes how far a follower has come. Returns an empty text if it waits for nothing. */
+/** Returns a fingerprint of a follower's sync progress, or an empty string if it waits for nothing. */
 function progressOf(context: StepContext): string {
   const { contacts, upstream } = context.outbox
   const isAsking = [...contacts.values()].some(({ source }) => source?.isOpen === false)
   const { role, path } = (upstream !== undefined && contacts.get(upstream)?.hello) || {}
-  // An edge without its server can do no more than accept.
+  // An edge server that is cut off from its own server can only accept entries provisionally.
   const isOpen = ({ outbox, provisional }: Follower): boolean =>
     role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
   const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
@@ -33,7 +33,7 @@ function progressOf(context: StepContext): string {
   return `${decided} ${queue.length} ${isBusy ? context.moment.monotonicMs : ''}`
 }
 
-/** Sets the timer if the follower waits for something. */
+/** Starts the stall timer if the follower waits for something. */
 export function watchStall(context: StepContext): void {
   if (context.outbox.timers.stall) return
   const mark = progressOf(context)
@@ -43,7 +43,7 @@ export function watchStall(context: StepContext): void {
   if (mark !== '') startTimer(context, 'stall', stallMs << Math.min(count, stallDoublingsMax))
 }
 
-/** Starts over if nothing has moved since the timer was set. */
+/** Restarts the sync if there was no progress since the timer was set. */
 export function checkStall(context: StepContext, settings: OutboxSettings): void {
   const { stall } = context.outbox
   const mark = progressOf(context)

@@ -18,7 +18,7 @@ import { emptyLedger, type Ledger } from './ledger'
 import type { Body, Follow, Hello, Hold, Reason, Repair, Role, SavedBy } from './messages'
 import type { Outbox, Page } from './pages'
 
-/** What the options of a store say about its place among the others. */
+/** The position of a store in the network, as far as its options determine it. */
 export interface Topology {
   /** True if it listens, or has `authorize` or `canApply`. */
   readonly decides: boolean
@@ -38,13 +38,13 @@ export type Contacted = (typeof contactLevels)[number]
 
 export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly role: Role
-  /** True if it checks the changes of others. */
+  /** True if it checks the changes of its peers. */
   readonly decides: boolean
   /**
    * True if it also has a server of its own. The storage remembers this, because a transport may not declare its role.
    */
   readonly isEdge: boolean
-  /** The owners of its earlier nodes. A tab without a name takes that of the storage. */
+  /** The names (`ownerOf`) of its earlier nodes. A tab without a name adopts that of the storage. */
   readonly earlierOwners: readonly string[]
   /** True if this store or a neighbor dials a server, or has met one. */
   readonly expectsServer: boolean
@@ -55,7 +55,7 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   /** True once a peer has connected with which some fields are not shared. */
   readonly hidesFields: boolean
   /**
-   * True once it has been more than a plain client. It has then loaded `serving.ts`, so no step waits for that code.
+   * True once it has had a peer other than its authority. `serving.ts` is then loaded, so no step waits for that code.
    */
   readonly isServing: boolean
   /** The peer from which a follower takes confirmed state: a server, or a neighbor that reaches one. */
@@ -68,7 +68,7 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   readonly awaiting: readonly string[]
   /** The timers that are running. */
   readonly timers: Readonly<Record<TimerName, boolean>>
-  /** What was pending when the `stall` timer was set, and how often that timer has found no progress. */
+  /** The progress when the `stall` timer was set, and how many times in a row that timer has found none. */
   readonly stall: { readonly mark: string; readonly count: number }
 }
 
@@ -86,30 +86,30 @@ export interface ClassOutbox {
   /** An authority's dots whose content may differ on a client of an earlier release, which has no ledger to compare. */
   readonly repaired: CausalContext
   /**
-   * A follower's changes that no undo may revert: they have a veto or will become void, or their undo would bring back
-   * a void change.
+   * A follower's changes that must not be undone: they are about to be rejected, or their undo would restore rejected
+   * content.
    */
   readonly irreversible: CausalContext
   readonly follower: Follower | undefined
   readonly disk: OutboxDisk
 }
 
-/** What an authority keeps because of its equal servers (`holds.ts`). */
+/** An authority's state for coordinating with other authorities (`holds.ts`). */
 export interface AmongServers {
   /** The dots about which it has promised not to decide alone. */
   readonly holds: CausalContext
   readonly waiting: readonly Waiting[]
-  /** The holds of others that it has not answered yet. */
+  /** The hold requests that it has not answered yet. */
   readonly asked: readonly Hold[]
   /** The dots that the stream of its relay engine is known to have. */
   readonly streamed: CausalContext
   /** The dots of the last repair that no other server has delivered in time. */
   readonly overdue: CausalContext
-  /** Until when entries wait for the authors of lost rows, and whose do. */
+  /** The peers whose entries wait for the authors of lost rows, and the end of that wait. */
   readonly forAuthors?: { readonly untilMs: number; readonly senders: readonly string[] }
 }
 
-/** Entries that wait until all equal servers hold their dots. */
+/** Entries that wait until all other authorities have granted a hold on their dots. */
 export interface Waiting {
   readonly from: string
   readonly entries: readonly Entry[]
@@ -138,7 +138,7 @@ export interface Follower {
   readonly durable: CausalContext
   /** With several members, the dots that each is known to have saved. */
   readonly savedBy: readonly SavedBy[]
-  /** The dots whose receipts want to know who has saved them. */
+  /** The dots for which receipts wait for `saved` reports. */
   readonly wanted: CausalContext
   /** The entries that an edge has accepted for the time being. */
   readonly provisional: CausalContext
@@ -146,7 +146,10 @@ export interface Follower {
   readonly unverified: CausalContext
   /** True while a client of several servers offers its upstream the changes that they have all lost. */
   readonly isOffering: boolean
-  /** Dots that an authority has neither taken nor voided. Their receipts are `unknown`, unless a reason says more. */
+  /**
+   * Dots that the authority has neither accepted nor rejected. Their receipts are `unknown`, unless `reasons` covers
+   * them.
+   */
   readonly doubtful: CausalContext
   readonly reset: Reset | undefined
   /** The dots of the outbox after the last own change. */
@@ -235,7 +238,7 @@ export interface Link {
   readonly received: CausalContext
   /** True if submits are ignored until the next restart. */
   readonly isBlocked: boolean
-  /** Whether a blocked peer must be asked for a restart, because a submit was ignored. */
+  /** Tracks the `resend` request that a blocked peer needs after one of its submits was ignored. */
   readonly resend: 'no' | 'due' | 'asked'
   /** The confirmed dots that a neighbor's blocked entries wait for. */
   readonly needs: CausalContext | undefined
@@ -248,11 +251,11 @@ export interface Link {
   readonly deferred?: { readonly repair: Repair; readonly untilMs: number } | undefined
   /** Its entries for which it was sent `accepted`. */
   readonly accepted?: CausalContext
-  /** The dots that a majority has saved, and that it wants to hear about again once all members have. */
+  /** The dots that a majority has saved. The peer gets another report once all members have. */
   readonly awaitsAll?: CausalContext
   /** The confirmed dots of the repairs between the two. */
   readonly offered?: CausalContext
-  /** The dots that the peer wants to hear about once they are saved. */
+  /** The dots for which the peer expects a `saved` report. */
   readonly awaits: CausalContext
 }
 
@@ -284,7 +287,7 @@ export const newLink: Link = {
   awaits: /* @__PURE__ */ emptyContext(),
 }
 
-/** What is known about a peer that has just connected. */
+/** The initial state of a connected peer. */
 export const newContact: Omit<Contact, 'event' | 'hello' | 'hasAsked' | 'isSlow'> = {
   isDirect: false,
   source: undefined,

@@ -27,7 +27,7 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
     if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
     if (source?.isOpen && hasSecondServer) passOn(context, settings, name)
-    // The server's copy lacks the dots that came with single rows.
+    // The server's anti-entropy does not know about the dots that came with single rows, so they would be sent back.
     if (name === upstream && hasMarkedMaps(context.partial.lacks) && isServer(context.outbox, contactOf(context, name)))
       for (const of of classes) stopSending(context, settings, name, of)
     if (isSink && role === 'follower') for (const of of classes) sendAccepted(context, settings, name, of)
@@ -62,9 +62,9 @@ export function mustWait(context: StepContext, name: string, of: DataClass, dots
 }
 
 /**
- * Returns true if some changes of another user will probably reach the server without this store: their author is
- * online, or an edge has them. The server judges by the sender's permissions, so it should get them from there. A stall
- * ends the wait.
+ * Returns true if another user's changes will probably reach the server without this store: their author is online, or
+ * an edge has them. That is better, because the server applies the sender's permissions. The stall timeout ends the
+ * wait.
  */
 function isLeftToAuthor(
   { self, outbox }: StepContext,

@@ -37,9 +37,9 @@ import type { OutboxSettings } from './settings'
 const chunkBytesMax = 64 * 1024
 /** The most that one step sends to a peer. The connection reports backpressure between steps. */
 const stepBytes = 512 * 1024
-/** The rejections in one submit cost one round trip, and its entries hold up the authority for one step. */
+/** A trade-off: all rejections in one submit share a round trip, but its entries block the authority for one step. */
 export const entriesMax = 16_000
-/** Connections send a longer brief change in its full form. */
+/** The limit of the compact encoding (`sync/brief.ts`). Connections send a longer change in full. */
 const briefBytesMax = 1000
 
 const chunkBytes = ({ messageBytes = Number.POSITIVE_INFINITY }: OutboxSettings): number =>
@@ -60,7 +60,7 @@ export function postInOrder(context: StepContext, settings: OutboxSettings, name
   else post(context, name, body)
 }
 
-/** Sends what is due. What exceeds the bytes of one step waits for the timer. */
+/** Sends the unsent entries. Anything beyond `stepBytes` waits for the timer. */
 export function submitAll(context: StepContext, settings: OutboxSettings): void {
   const { isServing, upstream } = context.outbox
   if (isServing) settings.serving().submitToAll(context, settings)
@@ -118,7 +118,7 @@ function submitNext(context: StepContext, settings: OutboxSettings, name: string
   const { dots, voids } = outbox
   const from = Math.max(contactOf(context, name)[of].next ?? 0, outbox.first)
   if (from >= endOf(outbox)) return undefined
-  // A join would hide a veto.
+  // Send entries one by one, because a join would lose their `isVetoed` flags.
   if (!contextsDisjoint(context.outbox[of].irreversible, dots)) setLink(context, name, of, { isSplit: true })
   const { hello, [of]: link } = contactOf(context, name)
   const isAuthority = hello?.role === 'authority'
@@ -200,7 +200,7 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
     else if (skip < page.count) source = source.concat(entriesOf(type, page, schemasOf(context)).slice(skip))
     start += page.count
   }
-  // A void entry would keep the pages before it from being joined.
+  // A rejected entry would keep the pages before it from being joined.
   if (start === outbox.recentFirst && (link.isSplit || pages.length === 0 || !hasDots(outbox.voids)))
     source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
   const { ledger } = context.outbox[of]
@@ -210,8 +210,8 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
   let [upTo, skipped] = [pages.length > 0 ? start : from, emptyContext()]
   for (const entry of source) {
     const dots = dotsOf(entry.delta)
-    // After a void, a restart must show the neighbor how each entry was settled. After a loss, it may lack one that it
-    // had taken.
+    // After a rejection, a restart must show the neighbor how each entry was rebased. After a data loss, the neighbor
+    // may lack one that it had acknowledged.
     const isReturned = ((link.count > 0 && link.next !== undefined) || trustsTaken) && contextLeq(dots, link.received)
     const isPending = !isDecided(type, seen, ledger, entry.delta)
     // Only the authority knows whether it still has a change in a field that this store may no longer read.

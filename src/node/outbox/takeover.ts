@@ -1,7 +1,4 @@
-/**
- * A follower that gets its storage late, such as a second tab, joins what it had in memory with the stored confirmed
- * state and outbox.
- */
+/** Takeover. */
 
 import { contextLeq, contextsDisjoint, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { merge } from '../../replica/merge'
@@ -25,7 +22,10 @@ import { setReplica } from './shown'
 const isBlank = ({ outbox }: OfNode, of: DataClass): boolean =>
   !hasDots(outbox[of].ledger.voids) && !hasDots(missingAnywhere(outbox[of].ledger))
 
-/** Needs lazy code only if a change was ever rejected or lost, or if the two have different fields. */
+/**
+ * Merges a follower's in-memory state with a storage that it gets late, as a second tab does. It needs lazy code only
+ * if a change was ever rejected or lost, or if the two have different fields.
+ */
 export function takeOverFrom(context: StepContext, settings: OutboxSettings, of: DataClass, previous: NodeState): void {
   const { type } = settings[of]
   const [stored, memory] = [confirmedOf(context, of), confirmedOf(previous, of)]
@@ -45,8 +45,8 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
       (all, entry) => (contextLeq(dotsOf(entry.delta), all.dots) ? all : withEntry(type, all, entry)),
       to,
     )
-  // An edge's blank is no verdict. The entry itself must stay, so that its void is reported and later entries are
-  // rebased.
+  // A blank from an edge server is not final. The original entry must stay, so that its rejection is reported and later
+  // entries are rebased.
   const outbox = contextsDisjoint(first.voids, subtractContexts(second.dots, second.voids))
     ? append(first, second)
     : [second, first].reduce(append, emptyOutbox(endOf(first)))
@@ -55,7 +55,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
     setReplica(context, settings[of], replica)
     context[of] = { ...context[of], disk: (winner ? replaced : rewritten)(context[of].disk, replica) }
   }
-  // What the other one has verified needs no more proof.
+  // A change is verified if either state has it from a server.
   const verified = joinContexts(
     subtractContexts(stored.seen, ours.unverified),
     subtractContexts(memory.seen, theirs.unverified),

@@ -1,9 +1,9 @@
 /**
- * Keeps the rows of a follower at the version of its confirmed state.
+ * Keeps a client's rows of partly loaded maps at the version of its confirmed state. A *cell* is the CRDT state of one
+ * row. An outbox entry is *decided* once the server has accepted or rejected it.
  *
- * The invariant: a row that a pending change touches stays, and has exactly those entries of the outbox that are
- * decided. Patches ensure that for the rows that the upstream sends. In all other rows, an entry is merged here when it
- * is decided.
+ * Invariant: a row that a pending change touches stays, and contains exactly the decided entries. Patches ensure that
+ * for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
  */
 
 import {
@@ -35,7 +35,7 @@ import type { PatchEnd } from './messages'
 import { isSelected } from './news'
 import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
 
-/** The rows of one class while a step changes them. */
+/** The rows of the eventual or causal maps while a step changes them. */
 export interface Draft {
   readonly context: RowsContext
   readonly settings: RowsSettings
@@ -90,7 +90,7 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
     const seen = subtractContexts(confirmedOf(context, of).seen, edits.seen)
     champEach(cellsIn(edits.state, map), (edit, key) => {
       const cell = cellIn(draft, map, key)
-      // Only a read rule that is not pure can make the sender wrong about this.
+      // The row can be absent only if a read rule is not pure.
       if (cell !== undefined) setFresh(draft, map, key, map.cell.join(cell, edit, seen, namedSeen(edits.seen), null))
     })
   }
@@ -103,7 +103,7 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
   setCache(context, of, { loaded: loaded ?? before, position: end.position, round })
 }
 
-/** The rows of a neighbor, of an import, or of the node that this one replaces. */
+/** The rows of another tab, of an import, or of the node that this one replaces. */
 export type Offered = Pick<Cache, 'table' | 'loaded' | 'position'>
 
 /**
@@ -174,7 +174,7 @@ function mergeEntries(
   const { type } = settings[of]
   let seen = subtractContexts(confirmedOf(context, of).seen, dots)
   for (const delta of changesWith(context, type, outbox, dots)) {
-    // A blank names no keys, but it removes nothing either.
+    // The placeholder of a rejected change names no keys, but it removes nothing either.
     const theirs = namedSeen(delta.seen)
     for (const map of draft.maps)
       champEach(cellsIn(delta.state, map), (edit, key) => {
@@ -203,7 +203,10 @@ export function pinnedRows({
 const hasCounts = ({ tag, rebase, children }: AnyCrdt): boolean =>
   tag.endsWith('Counter') || rebase !== undefined || children.some(([, child]) => hasCounts(child))
 
-/** A counter holds the total of each writer, so a writer that has lost its total must not count on. */
+/**
+ * Starts a new writer if the cell has counts of the current one. A counter stores a total per writer, which would
+ * restart at zero without the cell.
+ */
 function endWriterOf({ context, of }: Draft, map: RowMap, cell: unknown): void {
   if (!hasCounts(map.type)) return
   const { shown } = followerOf(context, of)
@@ -253,7 +256,7 @@ export function finish(draft: Draft, isLive: boolean): void {
   const pinned = kept.size > 0 ? pinnedRows(draft) : kept
   for (const [id, [map, key]] of kept) {
     const cell = cellIn(draft, map, key)
-    // Only its author gets to keep a deletion, which an undo must find.
+    // Only the author of a deletion keeps its tombstone, which an undo needs.
     const isUndoable = context.rows.written.has(id) && contentOf(map.show, key, cell) === undefined
     if (!maps.includes(map) || !(pinned.has(id) || isUndoable)) remove(draft, map, key)
   }

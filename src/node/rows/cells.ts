@@ -1,6 +1,4 @@
-/**
- * What rules and filters see of the state under one key of a map, which is called a *cell*.
- */
+/** Reads the row in a *cell*, the CRDT state under one key of a map. */
 
 import type { Show } from '../../types/champ-view'
 import type { AnyCrdt } from '../../types/contract'
@@ -17,14 +15,14 @@ export function whyNoRows(type: AnyCrdt, guarantee: string): string | undefined 
 export const isMap = (type: AnyCrdt): boolean => /^(lww|mv|or)Map$/.test((type.lens?.shape ?? type).tag)
 
 /**
- * Returns the row in a cell, or undefined. Under `onConflict`, a deleted row keeps its content, which an undo or a new
- * row under the same key can show again. So it still counts as a row, for the question of who may read it.
+ * Returns the row in a cell, or undefined. With `onConflict`, a deleted row keeps its content, which an undo or a new
+ * row with the same key can reveal. So read rules still apply to it.
  */
 export function contentOf(show: Show<unknown, unknown>, key: string, cell: unknown): unknown {
   return cell !== undefined && (show.shows(cell) || hasDeletionMarks(cell)) ? show.value(cell, key) : undefined
 }
 
-/** By shape, so that this needs no code of `orMap`. Only its cells start with an array, which has the marks. */
+/** Tests the shape, to avoid importing `orMap`. Only its cells start with an array, which holds the marks. */
 function hasDeletionMarks(cell: unknown): boolean {
   const [marks] = cell as readonly unknown[]
   return Array.isArray(marks) && marks.some(mark => mark.value !== undefined)

@@ -1,8 +1,9 @@
 /**
- * Asks the upstream for the rows that this store, its followers and its neighbors want.
+ * Asks the upstream (the server, or a tab connected to it) for the rows that this store and the stores syncing with it
+ * want.
  *
- * Tabs hold each other's rows, because only one of them has the storage, and because each may have to settle the
- * other's entries.
+ * Neighbors, such as tabs, hold each other's rows. Only one of them has the storage, and each may have to rebase the
+ * other's pending changes.
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -30,7 +31,7 @@ import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId,
 const idleMs = 30_000
 const idleMax = 100
 
-/** Counts a new subscriber of a filter, or with -1 one less. With 0, the filter only stays for a while. */
+/** Adds `count` to the subscribers of a filter. A filter without subscribers expires after `idleMs`. */
 export function subscribe(context: RowsContext, filter: Filter, count: number): void {
   const own = new Map(context.rows.own)
   const subscribers = Math.max(0, (own.get(filter.id)?.subscribers ?? 0) + count)
@@ -100,7 +101,7 @@ function demandOf(context: RowsContext, settings: RowsSettings): Filters {
   return filtersOf([...ownFilters(context.rows, settings), ...others])
 }
 
-/** It precedes the other messages of the step, which may depend on it. */
+/** Sends a message ahead of the step's other messages, which may depend on it. */
 function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
   const message: RowsMessage = { to: 'rows', body }
   context.effects.unshift({ kind: 'send', to, message })
@@ -155,7 +156,10 @@ export function askUpstream(
   setRows(context, { asked: { round, filters, dots } })
 }
 
-/** A neighbor's entries wait for dots that the upstream may send only to that neighbor. */
+/**
+ * Requests the changes that a neighbor's entries wait for. The upstream may otherwise send their ids (dots) only to
+ * that neighbor.
+ */
 export function askForDots(context: RowsContext): void {
   const { upstream, contacts } = context.outbox
   if (upstream === undefined || context.outbox.decides || !contactOf(context, upstream).source?.isOpen) return
@@ -183,7 +187,7 @@ export function hasRows(node: Pick<RowsContext, 'rows' | 'partial'>, settings: R
   return isCovered(filter, node.rows[of].loaded)
 }
 
-/** Tells the neighbors that may read the same what this store wants and has. */
+/** Sends this store's filters to the neighbors that have the same read permissions. */
 export function informNeighbors(
   context: RowsContext,
   settings: RowsSettings,

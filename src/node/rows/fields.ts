@@ -1,5 +1,6 @@
 /**
- * The maps of a class that can travel row by row, and the form in which a peer gets their cells.
+ * The maps that can sync row by row, and the form in which a peer gets their cells. A *cell* is the CRDT state under
+ * one key. A *class* is the struct of all eventual fields, or of all causal ones.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -43,7 +44,7 @@ export interface RowsSettings extends ReplicatedSettings {
   readonly maps: readonly RowMap[]
   /** The stored names of the maps that this store loads on demand. */
   readonly onDemand: readonly string[]
-  /** Returns the markers of some maps. */
+  /** Returns the markers (`markers.ts`) of some maps. */
   readonly markersOf: (maps: readonly string[]) => readonly string[]
 }
 

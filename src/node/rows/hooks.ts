@@ -1,5 +1,5 @@
 /**
- * What the outbox protocol and actions ask of the part for rows, which most nodes never load.
+ * The interface through which the outbox and actions call the code for partly loaded maps, which most nodes never load.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -12,11 +12,11 @@ import type { StepContext } from '../part'
 export interface RowsHooks {
   /** Starts to send rows to a peer whose `follow` was accepted. */
   serve(context: StepContext, peer: string, follow: Follow): void
-  /** Lets a follower learn some dots, even if it may read none of their rows. */
+  /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
   /** Brings the rows up to date, after a reset has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
-  /** Returns true if this store has the rows that a neighbor's entries may build on. */
+  /** Returns true if this store has the rows that another tab's pending changes may build on. */
   hasRowsOf(context: StepContext, neighbor: string): boolean
 }
 

@@ -1,8 +1,9 @@
 /**
  * Marks the maps of which a store holds only some rows.
  *
- * A marker is a name in a list of hidden fields, like the history of a class. So stores with different markers never
- * mix their data, a store resets when its markers change, and a member cannot have any.
+ * A marker is a pseudo-field in the store's list of hidden fields, so the rules for `read` lists apply. Stores with
+ * different markers never mix their data, a store fetches its state again when its markers change, and a member cannot
+ * have any.
  */
 
 import { type FieldSet, fieldSet, historyOf, isHistory, unite } from '../field-set'
@@ -17,7 +18,7 @@ export const rowsMarker = (of: DataClass, field: string): string => `${historyOf
 /** Read rules have chosen the rows for the user with this hash. */
 export const userMarker = (of: DataClass, hash: number): string => `${historyOf(of)}@${hash}`
 
-/** Every change must reach every client, because tokens or proofs of age name its dots. */
+/** Every client must learn the id of every change, because session tokens and staleness checks refer to them. */
 export const allDotsMarker = (of: DataClass): string => `${historyOf(of)}!`
 
 const withKind = ({ names }: FieldSet, of: DataClass, kind: string): string[] =>

@@ -1,5 +1,6 @@
 /**
- * The messages about rows, and their bytes. They need an ordered, lossless connection.
+ * The messages that sync single rows to a follower (a client or an edge server), and their encoding. They need an
+ * ordered, lossless connection. Dots are the ids of changes, and a neighbor is another follower, such as a tab.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -9,10 +10,10 @@ import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '.
 import { dots } from '../wire/sync-codec'
 import { type Filter, parseFilter } from './filter'
 
-/** Precedes each `follow` of the upstream. It says which rows the follower wants, and which it has. */
+/** Precedes each `follow` handshake. It lists the rows that the follower wants, and hashes of those that it has. */
 export interface Want {
   readonly kind: 'want'
-  /** That of the `follow`. */
+  /** The round of that `follow`. */
   readonly round: number
   readonly onDemand: readonly string[]
   readonly filters: readonly Filter[]
@@ -34,7 +35,7 @@ export interface FilterChange {
   readonly removed: readonly Filter[]
 }
 
-/** Tells a neighbor the filters of this store, so that it holds those rows too. */
+/** Announces this store's filters to a neighbor, which then loads those rows too. */
 export interface Interest {
   readonly kind: 'interest'
   readonly loaded: readonly Filter[]
@@ -45,7 +46,7 @@ export interface Interest {
 export interface PatchPart {
   readonly kind: 'patch'
   readonly of: DataClass
-  /** That of the receiver's `follow`. */
+  /** The round of the receiver's `follow`. */
   readonly round: number
   /** An encoded version with whole rows. The receiver adopts its dots. */
   readonly rows: Uint8Array

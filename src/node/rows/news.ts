@@ -1,5 +1,5 @@
 /**
- * Finds what a follower lacks of its rows.
+ * Computes the row updates that a follower (a client or an edge server) needs. A *cell* is the CRDT state of one row.
  *
  * The sender keeps no list of a follower's rows. Filters and read rules are pure, so it evaluates them on the version
  * of the last patch.
@@ -28,7 +28,7 @@ export interface Reader {
 
 export type Entry = readonly [key: string, cell: unknown]
 
-/** What a follower gets of one map. */
+/** The update of one map for one follower. */
 export interface News {
   readonly map: RowMap
   readonly isStripped: boolean

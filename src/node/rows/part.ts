@@ -88,7 +88,7 @@ export function rowsPart(settings: RowsSettings): Part {
       context.outboxBefore = before.outbox
     },
     followUp(context: RowsContext) {
-      // The replicated part takes them from this list right afterwards.
+      // Copy the merged deltas now, because the replicated part empties this list next.
       for (const gain of context.gained) {
         const isOfRows = cachedMaps(context, settings, gain.of).length === 0
         if (isOfRows) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)

@@ -1,5 +1,6 @@
 /**
- * Makes the patch that brings a follower's rows of one class up to date.
+ * Builds the patch that updates the rows of a follower (a client or an edge server). The eventual and the causal maps
+ * each form a *class*, with separate patches.
  */
 
 import {
@@ -105,7 +106,8 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
 }
 
 /**
- * Returns the delta of a step, if a follower can apply it to single rows. A removal that waits needs the whole version.
+ * Returns the delta of a step, if a follower can apply it to single rows. It cannot if a removal has arrived before its
+ * target.
  */
 function gainOf(
   { rowGains }: RowsContext,
@@ -138,7 +140,7 @@ function servable({ context }: Sending, { of, cached }: Step, sink: Sink, stream
   const isHere = (filter: Filter): boolean =>
     cached.every(map => map.name !== filter.field) || isCovered(filter, loaded)
   const filters = wanted.filter(isHere)
-  // The follower would drop the rows of the others, and get them again in a moment.
+  // Otherwise the follower would drop the rows of the remaining filters, only to receive them again.
   if (stream.mode === 'first' && filters.length < wanted.length && isFollowing(context)) return 'later'
   const { served } = stream
   return filters.length === served.size && filters.every(({ id }) => served.has(id)) ? served : filtersOf(filters)

@@ -1,6 +1,6 @@
 /**
- * Collects the patches that a follower receives, and applies each as soon as anti-entropy has brought the rest of its
- * changes.
+ * Collects the row patches that a client receives, and applies each as soon as anti-entropy has delivered the other
+ * fields of its changes. Dots are the ids of changes: writer and counter.
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -71,7 +71,7 @@ function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, par
   if (!hasDots(news)) return
   const ends = parts.map(({ chains }) => chains).reduce((a, b): Chains => joinChains(a, b, all))
   const marks = marksWithin(replica.chains, ends, news)
-  // Without a mark at its end, a run cannot be encoded.
+  // A range of dots can be encoded only if the hash chain has an entry for its end.
   const seen = mapReplicas(news, (runs, id) => {
     const isMarked = (at: number): boolean => getOf(marks, id)?.some(({ counter }) => counter === runs[at | 1]) === true
     return runs.some((_, at) => isMarked(at)) ? runs.filter((_, at) => isMarked(at)) : undefined
@@ -99,9 +99,7 @@ function offeredIn({ maps }: Draft, { parts, end }: Patch): Offered {
 const rowsIn = ({ maps }: Draft, { state }: Delta<AnyCrdt>): Table =>
   maps.reduce<Table>((all, map) => withCells(all, map, cellsIn(state, map)), [])
 
-/**
- * An import puts its rows into confirmed state, which anti-entropy would then take for deleted. They move out of it.
- */
+/** Moves imported rows from confirmed state to the cache. Anti-entropy would otherwise treat them as deleted. */
 function moveImported(draft: Draft): void {
   const { context, settings, of, maps } = draft
   const { replica } = context[of].sync
@@ -121,11 +119,11 @@ function applyReady(draft: Draft): void {
     const { end, edits } = patch
     adoptDots(context, settings, patch)
     setRows(context, { patches: context.rows.patches.filter(each => each !== patch && isCurrent(context, each)) })
-    // The dots may have shown that the two disagree.
+    // Merging the dots may have revealed a conflict, and ended the sync.
     if (!isCurrent(context, patch)) return
     if (end.mode === 'offer') combine(draft, offeredIn(draft, patch))
     else applyPatch(draft, patch, end)
-    // Followers of this store get the edits too, unless a row has changed in another way as well.
+    // This store's own clients can reuse the edits, unless the patch also has whole rows.
     const isOnlyEdits = patch.parts.every(({ state }) => state === settings[of].type.bottom) && end.mode === 'next'
     context.rowGains = new Map(context.rowGains).set(patch, { of, delta: isOnlyEdits ? edits : undefined })
   }
@@ -145,7 +143,7 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const { patches, [of]: cache } = context.rows
   if (!patches.every(patch => isCurrent(context, patch)))
     setRows(context, { patches: patches.filter(patch => isCurrent(context, patch)) })
-  // Settling renumbers the entries, and may release a row without new dots.
+  // A rejection renumbers the outbox entries, and may release a row without adding dots.
   const isSettled = cache.kept.size > 0 && cache.first !== follower.outbox.first
   const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks && !isSettled
   if (isSame && offered === undefined && nextPatch(context, of) === undefined) return false
@@ -161,7 +159,10 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   return true
 }
 
-/** A map that this store had in full is a cache like any other, from which the first patch drops what it lacks. */
+/**
+ * Rebuilds the cache after confirmed state was replaced. A map that was fully loaded becomes a cache too, and the first
+ * patch drops its surplus rows.
+ */
 export function afterReset(context: RowsContext, settings: RowsSettings, of: DataClass, old: Delta<AnyCrdt>): void {
   const draft = draftOf(context, settings, of)
   for (const map of draft.maps) draft.table = withCells(draft.table, map, cellsIn(old.state, map))

@@ -62,7 +62,7 @@ export function changedRecords(
   const records = new Map<string, Uint8Array | undefined>(saved ? [] : Array.from(disk.keys, key => [key, undefined]))
   for (const name of names) {
     const prefix = Array.from(name, digit => Number.parseInt(digit, 32))
-    // A node below the root is no map of its own.
+    // An inner node of the trie is not a valid map, so it is rebuilt.
     const under = (cells: Cells): Cells => champOf(champEntries(champUnder(cells, prefix) as Cells))
     const part = maps.reduce<Table>((all, map) => withCells(all, map, under(cellsIn(table, map))), [])
     const version = part.length > 0 ? versionOfCells(type, confirmedOf(node, of), part) : undefined
@@ -85,8 +85,7 @@ export function changedRecords(
 }
 
 /**
- * The rows on disk belong to the confirmed state on disk. So they wait while that has gathered changes, and are written
- * with them.
+ * Rows and confirmed state must match on disk. So rows wait while changes are being batched, and are written with them.
  */
 export function saveRows(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   const { table, loaded, position, disk } = context.rows[of]
@@ -98,8 +97,8 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
 }
 
 /**
- * Rows are a cache. After a damaged record, the others stay, but no filter is complete until the upstream has compared
- * them.
+ * Rows are a cache, so a damaged record loses only its own. No filter then counts as loaded until the server has
+ * compared the rows.
  */
 export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
   const { type } = settings[of]

@@ -1,6 +1,6 @@
 /**
- * Sends each follower its rows. A patch leaves before the anti-entropy message with the other fields of its changes,
- * and waits for that at the follower. So both take effect in one step.
+ * Sends each follower (a client or an edge server) its rows. A patch is sent before the anti-entropy message with the
+ * other fields of its changes, and the follower waits for both. So they take effect together.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
@@ -112,7 +112,7 @@ function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEf
 /** The most that one step sends to a peer. The connection reports backpressure between steps. */
 const stepBytes = 512 * 1024
 
-/** Returns the sink itself if the step means nothing to it. */
+/** Sends one follower's patches. Returns `sink` itself if the step does not affect it. */
 function advance(sending: Sending, steps: readonly Step[], sink: Sink): Sink {
   const { context, peer, effects, isNamed } = sending
   const { isSlow } = contactOf(context, peer)

@@ -1,6 +1,4 @@
-/**
- * Records what the followers of a store want.
- */
+/** Records which rows each *sink* wants. A sink is a follower: a peer that gets its data from this store. */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { memoByIdentity } from '../../core/base/memo'
@@ -42,7 +40,7 @@ function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
 export function receiveWant(context: RowsContext, settings: RowsSettings, peer: string, want: Want): void {
   const { event } = contactOf(context, peer)
   const { hidden = [] } = event
-  // A marker for a map that this store has only in part itself would stop the exchange of entries.
+  // Only fully loaded maps are marked. Marking any other would stop the two stores from exchanging pending changes.
   const isWhole = ({ name, of }: RowMap): boolean =>
     !settings.onDemand.includes(name) && !hasField(withMarkedMaps(lacksOf(context, settings[of]), of), name)
   const names = settings.maps.flatMap(map =>

@@ -1,7 +1,8 @@
 /**
- * What a node knows about single rows: those that it holds, those that it wants, and those that it sends.
+ * A node's state for partly loaded maps: the rows that it holds, wants and sends.
  *
- * docs/internals/partial-rows.md explains the protocol.
+ * A *follower* gets its data from an *upstream*, usually its server, and a *neighbor* is another follower, such as a
+ * tab. *Dots* are the ids of changes. docs/internals/partial-rows.md explains the protocol.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -26,7 +27,7 @@ export const onlyIn = (a: Filters, b: Filters): Filter[] => [...a.values()].filt
 
 export const noFilters: Filters = /* @__PURE__ */ new Map()
 
-/** Stands for a row in sets of rows. */
+/** Returns a key that identifies a row across all maps. */
 export const rowId = ({ of, at }: Pick<RowMap, 'of' | 'at'>, key: string): string => `${of} ${at} ${key}`
 
 /** The confirmed rows of one class that a follower holds. Its confirmed state has none of them. */
@@ -48,7 +49,7 @@ export interface Cache {
 }
 
 export interface CacheDisk {
-  /** What the records hold. Undefined if all must be written again. */
+  /** The content of the records. Undefined if all must be written again. */
   readonly saved: Pick<Cache, 'table' | 'loaded' | 'position'> | undefined
   /** The keys of the records with rows. */
   readonly keys: ReadonlySet<string>
@@ -78,7 +79,7 @@ export interface Sink {
   readonly delayed: readonly NodeEffect[]
 }
 
-/** The rows of one class on their way to a follower. */
+/** The sequence of patches that a follower gets for its eventual or its causal maps. */
 export interface Stream {
   readonly round: number
   readonly maps: readonly RowMap[]
@@ -92,7 +93,7 @@ export interface Stream {
   readonly isDue: boolean
   /** The dots of anti-entropy that its last patch has waited for. */
   readonly needed: CausalContext
-  /** Dots that it must learn even if it may read none of their rows, and those that it has learned that way. */
+  /** The dots that it must learn even if it may read none of their rows: those still to send, and those sent. */
   readonly owed: CausalContext
   readonly told: CausalContext
 }
@@ -115,14 +116,14 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly own: ReadonlyMap<string, OwnFilter>
   /** The latest rows that an undo history may need, each as a filter. */
   readonly written: OrderedMap<Filter>
-  /** What neighbors have announced, and those that know the filters of this store. */
+  /** The filters that neighbors have announced, and the neighbors that know this store's filters. */
   readonly theirs: ReadonlyMap<string, Interest>
   readonly informed: readonly string[]
   /** The filters that the upstream was sent in a round, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
   readonly patches: readonly Patch[]
   readonly sinks: OrderedMap<Sink>
-  /** What the sinks hold. Undefined after that has changed, until a change of rows needs it. */
+  /** A cached index of the rows that the sinks hold. It is rebuilt on demand. */
   readonly holders: readonly Holder[] | undefined
   /** The sinks that have work left. */
   readonly due: readonly string[]

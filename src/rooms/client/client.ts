@@ -107,7 +107,9 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
   return Object.freeze({ ...Object.fromEntries(paths), ...verbs })
 }
 
-/** The holder of a storage knows its count. Any other store may lack the holder's changes, or have newer ones. */
+/**
+ * The tab that holds a room's storage knows the exact count. Any other tab may lack its changes, or have newer ones.
+ */
 function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
   return [...new Set([...snapshot.rooms.keys(), ...rooms.keys()])].sort().flatMap(key => {
     const room = rooms.get(key)
@@ -118,7 +120,7 @@ function unsentOf({ snapshot }: Tab, { rooms }: Pool): UnsentRoom[] {
 }
 
 function pathOf(pool: Pool, path: string): RoomPath<Schema> {
-  // A name of another type must fail, and not share the key of its text.
+  // A name that is not a string must fail validation, instead of being coerced to a valid one.
   const at = (room: unknown) => ({ path, room: typeof room === 'string' ? room : `${typeof room} ${show(room)}` })
   return Object.freeze({
     async open(room) {

@@ -1,7 +1,7 @@
 /**
  * Deletes the data of signed-out users.
  *
- * A storage that all users share names those whose sign-out is under way. So any later client can finish it.
+ * A storage that all users share lists the unfinished sign-outs, so any later client can finish them.
  */
 
 import { type Host, listName, nothing, roomName, tabsChannel, tabsName } from './host'
@@ -66,7 +66,9 @@ export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: s
   if (left === 0) await deleteInTime(host, leavingName)
 }
 
-/** Deletes the storages of a user who is signed out. The list goes last, because it names the others. */
+/**
+ * Deletes the storages of a signed-out user. The list of rooms is deleted last, because it is needed to find the rest.
+ */
 async function erase(host: Host, user: string, ended: string | undefined): Promise<void> {
   const records = await transact(host.storage(listName(user)), all => all)
   const head = headIn(records)

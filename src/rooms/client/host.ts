@@ -1,4 +1,4 @@
-/** What the parts of a client share: its options, the platform, and the names of its storages, locks and channels. */
+/** The environment of a room client: its options, the platform, and the names of its storages, locks and channels. */
 
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
 import type { Storage } from '../../store/adapter'

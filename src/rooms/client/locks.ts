@@ -5,7 +5,7 @@ import { once } from '../../core/base/memo'
 
 export type Locks = Pick<LifeLocksLike, 'request'>
 
-/** Returns the locks of this platform. */
+/** Returns Web Locks, or an in-process substitute on platforms without them, such as React Native. */
 export const platformLocks = (): Locks =>
   (globalThis as { navigator?: { locks?: Locks } }).navigator?.locks ?? processLocks()
 

@@ -37,10 +37,13 @@ const reportMs = 500
 /** How long a room waits for its data from the tab that holds the storage. */
 const neighborMs = 1000
 
-/** A store that knows of no server would give up its outbox. */
+/** A transport that never connects. A store without any server transport could treat its pending changes as final. */
 const unplugged: Transport = { label: 'no connection', role: 'client', start: async () => async () => {} }
 
-/** Only `use` waits for a storage that another tab holds; the others fail with `locked`. `count` does not connect. */
+/**
+ * Only `use` waits for a storage that another tab holds; `send` and `count` fail with `locked`. `count` does not
+ * connect.
+ */
 export type Purpose = 'use' | 'send' | 'count'
 
 export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpose: Purpose): Promise<OpenRoom> {
@@ -91,7 +94,7 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   changed()
 
   const loaded = ok(undefined)
-  // Offline, no first sync ends.
+  // The first sync never finishes offline, so any data is enough.
   const hasData = (): boolean => classes.some(of => hasDots(shownOf(context.state(), of).seen))
   const check = () => (isHolder() || context.firstSync().isDone || hasData() ? loaded : undefined)
   if (context.supervisor.storage().kind === 'waiting')
@@ -105,7 +108,8 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
     close() {
       unsubscribe()
       cancelReport?.()
-      // A sign-out loses unsaved changes on purpose. And what a waiting store still receives is another tab's to save.
+      // Suppress errors about unsaved data. A sign-out discards it on purpose, and another tab saves what a waiting
+      // store has received.
       const isSpare = context.supervisor.storage().kind === 'waiting' && unsent().count === 0
       if (tab.ending === 'signedOut' || isSpare) Object.assign(context, { onError: nothing })
       return store.close()

@@ -61,7 +61,9 @@ export const isLocked = (error: unknown): boolean => error instanceof StorageErr
 export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
   const slots = new Map<string, Slot>()
   const rooms = new Map<string, OpenRoom>()
-  /** The last work on each room's storage. Otherwise a store would wait for its own tab, and start empty. */
+  /**
+   * Serializes the work on each room's storage. Otherwise a store would wait for its own tab's lock, and start empty.
+   */
   const busy = new Map<string, Promise<void>>()
   let ended: State | undefined
 
@@ -193,7 +195,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
       if ([...(slot?.holders ?? [])].some(({ role }) => role === 'user')) return inUse
       close(key)
       const emptied = inTurn(key, () => empty(key))
-      // The sender lets go, as it does for a room that another tab holds.
+      // This makes the sender release the room, as if another tab held it.
       if (slot) setState(slot, { kind: 'failed', error: new StorageError('locked', inUse.reason), retry: nothing })
       return emptied.then(
         () => ok(undefined),

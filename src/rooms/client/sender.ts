@@ -7,32 +7,32 @@ import type { Tab } from './tab'
 import type { RoomState } from './types'
 
 export interface Sender {
-  /** Starts on the rooms that are due, as far as there is space. */
+  /** Opens the next rooms with unsent changes, up to the limit. */
   readonly send: () => void
   /** Counts the changes in rooms that are marked as open, but that no tab holds. */
   readonly recount: () => Promise<void>
-  /** Does that soon, after a tab that is only reloading has taken its rooms back. */
+  /** Schedules `recount`, leaving a reloading tab time to reopen its rooms. */
   readonly recountSoon: () => void
   readonly stop: () => void
 }
 
 const roomsMax = 3
-/** A room that is refused makes way for a waiting one after one tick, and one that only makes no progress after six. */
+/** A refused room yields to a waiting one after one tick, and a stalled room after six. */
 const tickMs = 5000
 const stalledTicksMax = 6
 /** A room that is refused for good, or that does not open, is tried again after this time. */
 const restMs = 300_000
-/** A crashed tab sends no message, so its rooms are found by looking. */
+/** A crashed tab sends no message, so its rooms are found by polling. */
 const recountMs = 30_000
 const reloadMs = 1000
 
 export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
   const { clock } = host
-  /** The function that ends each running turn. */
+  /** For each room that is sending, the function that stops it. */
   const running = new Map<string, (restMs: number) => void>()
-  /** The function that cancels each room's rest. */
+  /** For each room that waits for a retry, the function that cancels its timer. */
   const resting = new Map<string, () => void>()
-  /** The rooms that have had a turn, the latest last. */
+  /** The rooms that were tried, the most recent last. */
   const served = new Set<string>()
   const reported = new Set<string>()
   let cancelRecount = nothing
@@ -50,7 +50,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
     resting.clear()
   }
 
-  /** A path that this program lacks is left to one that has it. */
+  /** Rooms on a path that this client does not know are left to a client that does. */
   function listed(isOpen: boolean): string[] {
     const isKnown = (key: string): boolean => Object.hasOwn(host.options.paths, addressOf(key).path)
     const rooms = [...tab.snapshot.rooms].filter(([, room]) => room.isOpen === isOpen)
@@ -79,7 +79,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
     host.onError(error)
   }
 
-  /** Offline, the room stays open unless others wait, so its transport decides when to reconnect. */
+  /** Offline, the room stays open unless other rooms are waiting, so its transport decides when to reconnect. */
   function takeTurn(key: string): void {
     const address = addressOf(key)
     let [cancelTick, unfollow] = [nothing, nothing]

@@ -1,8 +1,9 @@
 /**
- * This tab's part in a sign-in: it joins the other tabs, edits the list of rooms, and follows a sign-out.
+ * Coordinates this tab with the user's other tabs: it joins them, edits the list of rooms, and takes part in a
+ * sign-out.
  *
  * A tab holds a shared lock while it may write. It agrees to a sign-out by pausing its stores and releasing that lock,
- * so a tab that is gone agrees too. It then joins again, which waits until the sign-out has been decided.
+ * so a closed or crashed tab agrees too. It then rejoins, which waits until the sign-out is decided.
  */
 
 import { forgetTabId } from '../../adapters/storage/tab-id'
@@ -12,7 +13,7 @@ import { exclusively, finishSignOuts, type TabMessage } from './erase'
 import { type Host, nothing, tabsChannel, tabsName } from './host'
 import { type Draft, editList, type Snapshot } from './room-list'
 
-/** What a tab needs of the rest of its client. */
+/** The callbacks from a tab to the rest of its client. */
 export interface TabEvents {
   /** The snapshot has changed. */
   readonly changed: () => void
@@ -67,7 +68,7 @@ export function newTab(host: Host, events: TabEvents): Tab {
     else tab.ready().catch(nothing)
   })
 
-  /** Browsers keep no page for its return that holds a lock or a channel. */
+  /** A page that holds a lock or a channel cannot enter the back/forward cache. */
   function leave(): void {
     tab.post({ kind: 'left' })
     release()

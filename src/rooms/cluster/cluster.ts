@@ -1,8 +1,8 @@
 /**
- * Several processes that share rooms through an engine. Each room is open in one of them, its owner, and the others
- * forward to it.
+ * Shares rooms between processes through an engine. Each room is open in one process, its owner, and the rest forward
+ * to it.
  *
- * A process that wants a room asks its owner to save and close it, and replaces only an owner that is silent. That is
+ * A process that wants a room asks the owner to save and close it, and replaces only an unresponsive owner. That is
  * safe even if the owner is alive, since its next write finds the new claim (`room-log.ts`). Notices about owners are
  * only hints.
  */
@@ -41,16 +41,15 @@ export interface Cluster extends Backend {
   /** Returns the status that refuses a forwarded request, or undefined to accept it. */
   readonly screen: (room: string, request: Forwarded) => number | undefined
   readonly isAlive: (process: string) => Promise<boolean>
-  /** Tells the other processes. */
+  /** Makes the other processes reauthorize the matching clients. */
   readonly reauthorize: (filter: ClientFilter) => Promise<void>
   /** Returns why the engine cannot be used now. */
   readonly problem: () => string | undefined
-  /** Tells the other processes to wait for this one's rooms. */
+  /** Announces the shutdown, so that other processes wait for this one to hand over its rooms. */
   readonly beginClosing: () => Promise<unknown>
   readonly close: () => Promise<void>
 }
 
-/** What a cluster needs of its server. */
 export interface ClusterHost {
   readonly options: RoomServerOptions
   readonly plan: Plan
@@ -72,7 +71,7 @@ interface Own {
   readonly evict: () => void
 }
 
-/** How long a new process waits for the others to announce their rooms. */
+/** How long a new process waits for the running ones to announce their rooms. */
 const announceMs = 200
 /** A handover may take a minute. */
 const handoverTicks = 120
@@ -102,14 +101,14 @@ export function cluster(host: ClusterHost): Cluster {
     ignore,
   )
   const startedMs = clock.monotonicMs()
-  /** Where others reach this process; known from its first claim on. */
+  /** The URL of this process. It is set at its first claim. */
   let address: string | null = null
   let claims = 0
   let isClosing = false
 
   const tellAlive = (): void => board.tell({ kind: 'alive', profile, address })
 
-  /** An engine that is down must not delay the end. */
+  /** An engine that is down must not delay the shutdown. */
   const sendLast = async (kind: 'closing' | 'left'): Promise<unknown> =>
     board.problem() ?? within(clock, lastNoticeMs, board.send({ kind }).catch(ignore))
 

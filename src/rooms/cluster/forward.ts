@@ -22,10 +22,7 @@ import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from 
 
 /** The ids of the two processes, the permissions, and the signature. */
 const header = 'meldkit-forward'
-/**
- * The statuses with which a process says that it does not have the room, is another process, or cannot take the
- * connection now.
- */
+/** HTTP statuses: the process does not own the room, is not the addressed one, or cannot accept the connection now. */
 export const [notOwner, otherProcess, later] = [409, 421, 503]
 /** A process that is alive, but does not answer on its port, is awaited for 20 s. */
 const ticksMax = 40
@@ -52,7 +49,6 @@ export function forwardedIn(headers: IncomingHttpHeaders, room: string): Forward
   return { from, to, signed: `${from} ${to} ${encoded} ${room}`, signature, ticket }
 }
 
-/** What forwarding needs of a cluster. */
 export interface Forwarder {
   readonly self: string
   readonly clock: Clock
@@ -111,8 +107,7 @@ export function remoteRoom(
 }
 
 /**
- * Waits for the answer of an owner, as long as its process gives signs of life: a takeover would only add to the load
- * of a busy one.
+ * Waits for the owner's response as long as its process is alive. A takeover would only add to the load of a busy one.
  */
 function answerOf(
   { clock, processes }: Forwarder,
@@ -138,7 +133,7 @@ function answerOf(
       processes.heard(owner)
       resolve('open')
     })
-    // A lack of files here, or an attempt that was ended here, says nothing about the owner.
+    // Running out of file descriptors, or a local abort, is no evidence against the owner.
     socket.on('error', ({ message }) => {
       const status = [notOwner, otherProcess, later].find(each => message.endsWith(` ${each}`))
       resolve(status ?? (/EMFILE|ENFILE|was closed before/.test(message) ? later : 'unreachable'))

@@ -1,9 +1,9 @@
 /**
- * The one stream that all processes of a cluster follow: it carries signs of life, the owners of rooms and changed
- * permissions.
+ * The stream that all processes of a cluster subscribe to. It carries heartbeats, room ownership and permission
+ * changes.
  *
- * A process ignores everything before its own first message. So what it receives comes from processes that use this
- * very engine now, even if the engine holds a restored backup.
+ * A process ignores everything before its own first message. So it only learns of processes that currently use this
+ * engine, even if the engine holds a restored backup.
  */
 
 import { byteReader } from '../../codec/byte-reader'

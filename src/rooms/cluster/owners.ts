@@ -1,10 +1,10 @@
-/** What a process knows about the owners of rooms, from their notices and from its own attempts to reach them. */
+/** Owners. */
 
 import type { Clock } from '../../store/platform'
 import { type Signal, signal } from '../waiting'
 import type { Notice } from './notices'
 
-/** Why forwarding has failed: the owner said that it lacks the room, or its port did not answer. */
+/** The cause of a failed forward: the owner no longer has the room, or its port did not answer. */
 export type Failure = 'gone' | 'unreachable'
 
 export interface Owners {

@@ -1,8 +1,8 @@
 /**
- * The other processes of a cluster: where they are, and whether they are alive.
+ * Tracks the other processes of a cluster: their addresses, whether they are alive, and which rooms they own.
  *
- * A process is known only from its notices, so one that uses another engine is never contacted. Silence is counted in
- * ticks, so a pause of this process does not count.
+ * A process is known only from its notices, so one that uses another engine is never contacted. Timeouts are counted in
+ * timer ticks, so a pause of this process does not count.
  */
 
 import { createHmac, type ECDH, timingSafeEqual } from 'node:crypto'
@@ -18,11 +18,11 @@ export interface Process {
   profile: Profile | undefined
   address: string | undefined
   isClosing: boolean
-  /** True after it has left or was silent, until its next sign of life. */
+  /** True after it has left or timed out, until its next message. */
   isDead: boolean
-  /** Resolves with its next sign of life, or when it is found dead. */
+  /** Resolves at its next message, or when it is declared dead. */
   next: Signal<true> | undefined
-  /** The question that it has not answered yet. */
+  /** The ping that it has not answered yet. */
   asked: Promise<void> | undefined
   secret: Buffer | undefined
 }
@@ -31,7 +31,7 @@ export interface Processes {
   readonly get: (id: string) => Process
   /** Records a notice of another process. */
   readonly receive: (notice: Notice, from: string) => void
-  /** Records a sign of life. */
+  /** Records that a process has responded. */
   readonly heard: (process: Process) => void
   /**
    * Asks a process through the engine. Resolves to false if it is silent for so many ticks, and it then counts as dead.
@@ -40,7 +40,7 @@ export interface Processes {
    * @throws StorageError if the engine is down, since silence means nothing then.
    */
   readonly answers: (process: Process, ticks: number, shared?: string) => Promise<boolean>
-  /** Returns the proof that a text comes from this process, or from that one. */
+  /** Signs a text with the secret that this process shares with `process`. */
   readonly sign: (process: Process, text: string) => string
   /** Returns undefined if the process is unknown. */
   readonly verify: (id: string, text: string, signature: string) => boolean | undefined

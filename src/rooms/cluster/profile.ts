@@ -1,4 +1,4 @@
-/** What a process tells the others about itself, and which of two processes should own a room. */
+/** Profile. */
 
 import { createHash } from 'node:crypto'
 import type { Plan } from '../../store/plan'
@@ -29,8 +29,8 @@ export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: num
 }
 
 /**
- * Returns true if a process takes rooms over from another. It never holds both ways, and equal processes leave each
- * other alone.
+ * Returns true if `a` should take rooms over from `b`. The relation is asymmetric, so rooms never bounce between two
+ * processes.
  */
 export function outranks(a: Profile, b: Profile): boolean {
   return a.guard === b.guard ? a.code !== b.code && a.startedMs > b.startedMs : a.guard > b.guard

@@ -19,7 +19,7 @@ export interface StartedEngine {
 const checkMs = 3000
 
 /**
- * Logs a warning for each setting that can lose data.
+ * Checks the engine at startup, and logs a warning for each setting that can lose data.
  *
  * @throws StorageError if the engine refuses this configuration. It is closed then.
  */

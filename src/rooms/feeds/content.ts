@@ -21,7 +21,7 @@ import { ignore } from '../waiting'
 import { type QuorumCopies, quorumCopiesAfter, quorumCopiesOf, quorumValue } from './quorum-copies'
 import { isSameStrong, type StrongCopies, strongCopiesAfter, strongCopiesOf, strongValue } from './strong-copies'
 
-/** The states of both classes, and the strong and quorum fields. A room has one member, so its votes are final. */
+/** The state of all saved fields, by guarantee. A room has one member, so its strong and quorum records are final. */
 export interface Content {
   readonly eventual: unknown
   readonly causal: unknown
@@ -132,6 +132,6 @@ function isUnchanged({ plan }: StoreContext, field: Field, before: Content, afte
     return champGet(before.quorum, field.key) === champGet(after.quorum, field.key)
   if (!isLocal(field)) return isSameStrong(field, before.strong, after.strong)
   const [old, now] = [before[field.of], after[field.of]] as [StructState, StructState]
-  // A migration can derive a field from others.
+  // A migration can derive a field from other fields.
   return old === now || (old[field.at] === now[field.at] && !plan[field.of].children[field.at]?.[1].viewIn)
 }

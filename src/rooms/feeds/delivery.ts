@@ -63,7 +63,10 @@ export async function positionIn({ name, feed }: NamedFeed, room: string): Promi
 export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal, first: Content): Delivery {
   const { room, context, clock, lanes } = host
   let saved = { ...journal.last(), content: first }
-  /** Where the feed is; undefined until it has said so, and after a failure. Without a number, it needs all rows. */
+  /**
+   * The feed's position; undefined until it has been read, and after a failure. Without a number, the feed needs all
+   * rows.
+   */
   let at: { readonly position: string | undefined; readonly number: number | undefined } | undefined
   let running: Promise<void> | undefined
   let cancelRetry: (() => void) | undefined
@@ -127,7 +130,7 @@ export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal,
       .catch(failed)
       .then(() => {
         running = undefined
-        // A write may have been saved just after the last look.
+        // A write may have been saved just after the loop's last check.
         return !isStopped && cancelRetry === undefined && at?.number !== saved.number ? run() : undefined
       })
     return running

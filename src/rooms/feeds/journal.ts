@@ -1,9 +1,9 @@
 /**
- * The keys of the rows that a feed may still lack. They are saved in the same write as their change, so a restart costs
+ * The keys of the rows that a feed may still lack. They are saved in the same write as their change, so a restart needs
  * no full copy.
  *
- * Each such write has the next number. A position is that number and the *life*, a random id of the opening that wrote
- * it. So a room that went back to a backup does not mistake a later position for one of its own.
+ * These writes are numbered. A position is that number and an instance id, which is drawn each time the room opens. So
+ * a room that was restored from a backup does not mistake a later position for one of its own.
  *
  * Format: `feed/<name>/head` holds a `Head`, and `feed/<name>/<number>` the keys by field. Each is one value in a
  * `checked` frame.
@@ -23,12 +23,12 @@ export const feedPrefix = 'feed/'
 export type RowKeys = ReadonlyMap<string, ReadonlySet<Scalar>>
 
 interface Head {
-  /** A hash of the schema and of the feed's fields. With others, the same data has other rows. */
+  /** A hash of the schema and of the feed's fields. If either changes, the same data yields different rows. */
   readonly shape: string
   readonly number: number
   /** The entries hold every change after this number. */
   readonly floor: number
-  /** The first number of each life that reaches the floor, ascending. */
+  /** The first write number and the id of each instance since the floor, ascending. */
   readonly lives: readonly (readonly [first: number, life: string])[]
 }
 

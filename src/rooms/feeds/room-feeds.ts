@@ -17,7 +17,6 @@ import { type Content, contentAfter, contentOf, openCopy } from './content'
 import { type Delivery, delivery, laneOf, type NamedFeed, positionIn } from './delivery'
 import { feedPrefix, openJournal } from './journal'
 
-/** What the feeds of all rooms share. */
 export interface FeedsHost {
   readonly all: readonly NamedFeed[]
   readonly schema: Schema
@@ -136,7 +135,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
   }
 }
 
-/** Tells each feed that a room is deleted. Rejects if one fails. */
+/** Notifies each feed that a room is deleted. Rejects if one fails. */
 export async function feedDeletion({ all, lanes }: FeedsHost, room: string): Promise<void> {
   const deliver = async (named: NamedFeed): Promise<void> => {
     const from = await positionIn(named, room)

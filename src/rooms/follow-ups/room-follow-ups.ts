@@ -1,6 +1,6 @@
 /**
- * The follow-ups of an open room. It registers the room among the due ones, and delivers the follow-ups for other
- * rooms.
+ * Handles the follow-ups of an open room: the calls that its actions have scheduled. It registers the room in `due.ts`,
+ * and delivers the follow-ups for other rooms.
  */
 
 import { failed, ok } from '../../core/base/outcome'
@@ -23,7 +23,6 @@ export interface Delivered {
   readonly done: (isSaved: boolean) => void
 }
 
-/** What the follow-ups of all rooms share. */
 export interface FollowUpsHost {
   /** Makes one attempt. It has no `result` if the room has not answered in time. */
   readonly deliver: (followUp: FollowUp) => Promise<Delivered>
@@ -34,9 +33,9 @@ export interface FollowUpsHost {
 export interface RoomFollowUps {
   /** Call it before each write. The first one with a follow-up waits until the room is registered. */
   readonly beforeWrite: (changes: readonly RecordChange[]) => void
-  /** Looks at the follow-ups for other rooms. */
+  /** Starts to deliver new follow-ups for other rooms. */
   readonly changed: () => void
-  /** Resolves to true once the room has an entry among the due ones, or needs none. */
+  /** Resolves to true once the room is registered, or needs no registration. */
   readonly registered: () => Promise<boolean>
   /** Resolves once the waiting calls and the due follow-ups have run, or have been tried. */
   readonly settle: () => Promise<void>

@@ -30,7 +30,7 @@ export function targets(lobby: Lobby, lend: (room: string) => Promise<Lent>): Ta
 
   async function find(room: string): Promise<Found> {
     if (!(await lobby.exists(room))) return `There is no room ${room}.`
-    // No generation is empty, so a deleted room stays deleted.
+    // The empty identity matches no room, so a deleted room is not created again.
     const held = await lobby.registry.hold(room, { identity: '' })
     const { opened, identity } = held.room
     if (held.room.isGone()) {

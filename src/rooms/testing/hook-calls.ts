@@ -1,4 +1,6 @@
-/** Follows the calls of an application's asynchronous functions, such as `authorize`, so a test can wait for them. */
+/**
+ * Tracks the calls of an application's asynchronous functions, such as `authorize`, so that a test can wait for them.
+ */
 
 import { isPlainObject } from '../../codec/value'
 import type { Storage } from '../../store/adapter'
@@ -6,7 +8,7 @@ import { realMs, realTurn } from './time'
 
 /** The calls that are running. */
 export interface HookCalls {
-  /** Returns a copy of options, in which the functions, feeds and storages are followed. */
+  /** Returns a copy of the options whose functions, feeds and storages are tracked. */
   readonly follow: <Options extends object>(options: Options) => Options
   /** Resolves when no call is running and the stores have nothing to do. Rejects if a call does not end. */
   readonly idle: () => Promise<void>
@@ -34,7 +36,7 @@ export function hookCalls(): HookCalls {
     }) as Given
   }
 
-  /** An instance of a class cannot be copied, so it is not followed. */
+  /** An instance of a class cannot be copied, so it is not tracked. */
   function methods<Given>(name: string, given: Given): Given {
     if (typeof given !== 'object' || given === null || !isPlainObject(given)) return given
     const entries = Object.entries(given).map(([key, each]) => [key, followed(`${name}.${key}`, each, given)])

@@ -1,4 +1,4 @@
-/** The network of a test: connections from clients to the lobby of a rooms server, without sockets. */
+/** The network of a test: connections from clients to a room server, without sockets. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import { backoffMs } from '../../adapters/transport/backoff'
@@ -11,7 +11,7 @@ import type { Time } from './time'
 
 /** The clients of one server, which may restart. */
 export interface Network {
-  /** Returns the entrance of a server, which is reachable until it closes. */
+  /** Returns the listener of a server, which is reachable until it closes. */
   readonly listen: (lobby: Lobby) => Entrance
   /** Connects all clients that are online and have no connection. */
   readonly dialAll: () => void
@@ -125,7 +125,7 @@ export function testNetwork({ clock, touch }: Time): Network {
     },
     transport(room, given = {}) {
       checkRoomName(room)
-      // As Node passes them on.
+      // Node lowercases header names too.
       const headers = Object.fromEntries(Object.entries(given).map(([name, value]) => [name.toLowerCase(), value]))
       const transport: Transport = {
         label: `test room ${room}`,

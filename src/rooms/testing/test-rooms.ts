@@ -70,7 +70,7 @@ const connections = { keepAliveMs: 86_400_000, turnBytesMax: Number.MAX_SAFE_INT
 /** `settle` gives up after so many timers. */
 const roundsMax = 10_000
 
-/** What a client is opened with again. */
+/** The arguments for reopening a client. */
 interface Client<S> {
   readonly transport: Transport
   readonly options: TestClientOptions<S>

@@ -50,7 +50,7 @@ export interface Time {
   readonly stop: () => void
 }
 
-/** Timers up to this length batch messages or poll. Nothing comes of them once it has been quiet for twice as long. */
+/** Timers up to this length batch messages or poll. They have no effect after twice that time without activity. */
 const shortMs = 50
 
 /** @param onError receives what a timer throws. */
