@@ -1,6 +1,4 @@
-/**
- * How likely a quorum is up, and how many failures it survives, exactly.
- */
+/** Computes the exact probability that a quorum is up, and the number of failures that it survives. */
 import { show } from '../../core/base/error'
 import { checkThat } from '../systems/checks'
 import { foldRule } from '../systems/diagram'
@@ -74,7 +72,7 @@ export function failThreshold({ members, rule }: Quorums): number {
   return members.length - fewest(rule, true) + 1
 }
 
-/** How few members that answer fulfil a rule, or how few that fail make it impossible. */
+/** Returns the fewest answers that satisfy a rule, or the fewest failures that make it impossible. */
 function fewest(rule: Quorums['rule'], answers: boolean): number {
   return foldRule(
     rule,

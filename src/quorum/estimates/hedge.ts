@@ -1,12 +1,11 @@
 /**
- * Hedged reads: when an answer is late, another replica is asked too, and the first answer counts.
+ * Hedged reads: when an answer is late, another replica is queried too, and the first answer counts.
  *
- * As a pure policy: it says whom to ask and when to look again; who sends is the read's affair. Three things keep it
- * from making an overload worse: a budget of extra asks, no hedging while everything is slow, and a limit for each
- * read. Left out: cancelling the slower ask, and writes; hedging a write is safe only under the same operation id.
+ * This pure policy chooses the replicas and the next timeout, and the caller sends the requests. To avoid worsening an
+ * overload, it has a budget of extra requests and a limit per read, and pauses while all replicas are slow. It does not
+ * cancel the slower request. It does not hedge writes, which is safe only under the same operation id.
  *
- * Source: Dean, Barroso, "The Tail at Scale" (CACM 2013), "hedged requests". We differ in the budget and in the rule
- * for slow days.
+ * Source: Dean, Barroso, "The Tail at Scale" (CACM 2013), "hedged requests". We add the budget and the pause.
  */
 import { checkNumber, checkWhole } from '../systems/checks'
 import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-window'
@@ -154,7 +153,7 @@ export function hedge(policy: HedgePolicy, hedging: Hedging, read: WaitingRead):
   if (usual === undefined || short <= 0 || room <= 0) {
     return { hedging, targets: [], wakeAt: undefined, note: undefined }
   }
-  // Never at once, or a clock that is too coarse for the answers would have everything asked in one moment.
+  // With a coarse clock the usual latency can be 0, which would query all replicas at once.
   const delay = Math.max(1, usual)
   const young = open.filter(at => read.now - at < delay)
   const wanted = Math.min(open.length - young.length, short - young.length, room)
@@ -168,7 +167,7 @@ export function hedge(policy: HedgePolicy, hedging: Hedging, read: WaitingRead):
   }
 }
 
-/** When the next of the answers that are not late will be. */
+/** Returns the time at which the next outstanding answer becomes late. */
 function wakeAt(young: readonly number[], extra: number | undefined, delay: number): number | undefined {
   const sent = extra === undefined ? young : [...young, extra]
   return sent.length === 0 ? undefined : sent.reduce((a, b) => Math.min(a, b)) + delay

@@ -1,10 +1,8 @@
 /**
- * How often which latencies came, as an immutable value of bounded size: buckets of equal width up to 64, and from then
- * on 32 for each doubling, so that a bucket is never wider than a 32nd of what is in it.
+ * An immutable latency histogram of bounded size. Buckets have width 1 up to 64. After that there are 32 per doubling,
+ * so the relative error is at most 1/32. Latencies are integers in any one unit.
  *
- * Left out: the unit. Microseconds or milliseconds, whole ones, and always the same.
- *
- * Source: the buckets of HdrHistogram (Gil Tene, 2012). We differ in being a value: every record gives a new one.
+ * Source: the buckets of HdrHistogram (Gil Tene, 2012). We differ in being immutable.
  */
 import { checkNumber, checkWhole } from '../systems/checks'
 

@@ -20,7 +20,6 @@ export interface LatencyWindow {
   readonly recent: LatencyHistogram
 }
 
-/** The window in which nothing was recorded. */
 export const emptyWindow: LatencyWindow = { usual: emptyHistogram, recent: emptyHistogram }
 
 const usualMin = 100
@@ -28,7 +27,7 @@ const usualMax = 4000
 const recentMax = 100
 
 /**
- * The window with one latency more. O(buckets).
+ * Records a latency in both histograms. O(buckets).
  *
  * @throws InvariantError `argument` when the latency is not a whole number of at least 0.
  */
@@ -37,20 +36,20 @@ export function noteLatency({ usual, recent }: LatencyWindow, latency: number): 
 }
 
 /**
- * Halving loses up to one latency of the tail. Of a hundred that shows, so what is usual is counted apart and halved
- * rarely.
+ * Halving loses up to one sample of the tail. That matters among 100 samples, so the usual latencies have their own
+ * histogram, which is rarely halved.
  */
 function recordUpTo(max: number, histogram: LatencyHistogram, latency: number): LatencyHistogram {
   const more = recordLatency(histogram, latency)
   return more.total < max ? more : halveHistogram(more)
 }
 
-/** As `latencyQuantile` of the usual latencies; `undefined` while there are fewer than a hundred. */
+/** Returns a quantile of the usual latencies, or `undefined` while there are too few. */
 export function usualQuantile({ usual }: LatencyWindow, fraction: number): number | undefined {
   return usual.total < usualMin ? undefined : latencyQuantile(usual, fraction)
 }
 
-/** Whether half of the recent latencies are more than so many times what half of the usual ones are. */
+/** Returns true if the recent median exceeds `factor` times the usual median. */
 export function hasRisen(window: LatencyWindow, factor: number): boolean {
   const before = usualQuantile(window, 0.5)
   const now = latencyQuantile(window.recent, 0.5)

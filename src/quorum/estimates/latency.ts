@@ -1,9 +1,8 @@
 /**
- * How long something takes, as a distribution that is a plain value: for models and simulations that repeat from a
- * seed.
+ * Latency distributions as plain values, for seeded models and simulations.
  *
- * Left out: normal distributions and what is made of them. Latencies have a floor and a long tail; a mixture, or a
- * sample of measured ones, describes them better.
+ * There is no normal distribution. Latencies have a minimum and a long tail, so a mixture or measured samples fit
+ * better.
  */
 import { exp, ln } from '../../core/base/math'
 import { type Draw, type Random, randomFraction, randomInt } from '../../core/base/random'

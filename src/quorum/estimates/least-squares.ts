@@ -1,13 +1,11 @@
-/**
- * Linear least squares for a few columns, by orthogonalization: more exact than the normal equations when columns are
- * nearly parallel.
- *
- * Source: modified Gram-Schmidt, as in Björck, "Numerical Methods for Least Squares Problems" (1996), section 2.4.
- */
+/** Linear least squares for a few columns. */
 
 /**
- * The factors with which the columns add up to the target as closely as can be. Each column must have a part that the
- * ones before it have not. O(rows × columns²).
+ * Returns the linear combination of the columns that is closest to the target. The columns must be linearly
+ * independent. O(rows × columns²).
+ *
+ * Uses modified Gram-Schmidt, which is more accurate than the normal equations for nearly parallel columns. Source:
+ * Björck, "Numerical Methods for Least Squares Problems" (1996), section 2.4.
  */
 export function leastSquares(columns: readonly (readonly number[])[], target: readonly number[]): readonly number[] {
   const basis: number[][] = []

@@ -1,10 +1,8 @@
 /**
- * The universal scalability law: what throughput to expect of more replicas, fitted to measurements, and where it stops
- * to grow.
+ * Fits the universal scalability law to measurements, to predict the throughput of more replicas and its peak.
  *
- * Two costs bend the line: contention (alpha), what only one can do at a time, and coherency (beta), what each pair has
- * to agree on. With the second, throughput has a peak and then falls. Left out: superlinear scaling; where it is
- * measured, the fit says so.
+ * Contention (alpha) is serial work. Coherency (beta) is work per pair of replicas, which makes throughput fall after a
+ * peak. The model has no superlinear scaling, which a fit reports in `clamped`.
  */
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
 import { leastSquares } from './least-squares'
@@ -56,9 +54,8 @@ export function throughputOf({ gamma, alpha, beta }: ScalabilityModel, n: number
   return (gamma * n) / (1 + alpha * (n - 1) + beta * n * (n - 1))
 }
 
-// Source: Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. We differ in fitting gamma too, where the book
-// divides all by the one measurement of X(1) and so carries its error into everything; and in weights, which make each
-// error count as a part of its X.
+// Source: Gunther, "Guerrilla Capacity Planning" (2007), chapter 5. The book divides by one measurement of X(1), which
+// spreads its error to all points. We fit gamma too, and minimize relative errors.
 /**
  * Fits the universal scalability law to throughput measurements, by least squares of the relative errors.
  *
@@ -122,7 +119,7 @@ function peakOf({ alpha, beta }: ScalabilityModel): number {
   return beta === 0 ? Infinity : Math.max(1, Math.sqrt((1 - alpha) / beta))
 }
 
-/** Whether a coefficient is more than the rounding of numbers: of exact measurements on a line it is not. */
+/** Returns true if a coefficient is larger than a rounding error, which even exactly linear measurements produce. */
 function matters(model: ScalabilityModel, name: Bend, n: number): boolean {
   return Math.abs(model[name]) * (name === 'alpha' ? n : n * n) > 1e-9
 }
@@ -131,10 +128,7 @@ type Bend = 'alpha' | 'beta'
 
 const both: readonly Bend[] = ['alpha', 'beta']
 
-/**
- * The closest model without a coefficient below 0. The least squares that allow it are those of some of them, with 0
- * for the others.
- */
+/** Solves non-negative least squares by trying every subset of the coefficients, with the rest set to 0. */
 function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
   const models = [both, ['alpha'], ['beta'], []].map(free => fitted(points, free as readonly Bend[]))
   const allowed = models.filter(({ gamma, alpha, beta }) => gamma > 0 && alpha >= 0 && beta >= 0)
@@ -142,8 +136,8 @@ function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
 }
 
 /**
- * Fits those named, with 0 for the others. N / X(N) is a sum of 1 / gamma, and alpha and beta times that, each times
- * something known; every row is divided by the N / X that was measured, so that errors are relative.
+ * Fits the `free` coefficients, with the rest set to 0. N / X(N) is linear in 1 / gamma, alpha / gamma and beta /
+ * gamma. Each row is divided by the measured N / X, so that errors are relative.
  */
 function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): ScalabilityModel {
   const columns = {
@@ -157,7 +151,7 @@ function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): Sca
   return { gamma: 1 / inverse, alpha: of('alpha'), beta: of('beta') }
 }
 
-/** By how much N / X(N) of the model is off, as a part of the measured. */
+/** Returns the root mean square of the relative errors in N / X(N). */
 function errorOf(points: readonly ScalabilityPoint[], model: ScalabilityModel): number {
   const squares = points.map(({ n, throughput }) => {
     const off = throughput / throughputOf(model, n) - 1

@@ -1,9 +1,8 @@
 /**
- * Probabilistically bounded staleness in closed form: how often a read of R of N replicas misses a write to W of them.
+ * Probabilistically bounded staleness: how often a read of R of N replicas misses a write to W of them.
  *
- * It knows no time: the write is on exactly W replicas, and the read asks R at random. So it is the worst case, of a
- * read that comes right after the write; `wars.ts` has the case with latencies. Left out: repair and anti-entropy,
- * which only make it better, and replicas that are slow together or always, which make it worse.
+ * The closed form covers the worst case, a read of R random replicas while the write is on exactly W. It ignores read
+ * repair and anti-entropy, which reduce staleness, and correlated or permanently slow replicas, which increase it.
  */
 import { exp, ln } from '../../core/base/math'
 import { checkNumber, checkWhole } from '../systems/checks'
@@ -19,8 +18,7 @@ export interface ReplicaCounts {
 }
 
 // Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), sections 3.1
-// and 3.2. The power takes the sets of different writes to be independent; where one replica is always late, reads are
-// far staler than it says.
+// and 3.2.
 /**
  * Returns the probability that a read misses all of the last `versions` writes: (C(N - W, R) / C(N, R)) ^ versions.
  *
@@ -76,7 +74,7 @@ export function checkCounts({ n, r, w }: ReplicaCounts): void {
   checkWhole('Staleness: w', w, 1, n)
 }
 
-/** The first, the second … and the R-th of the replicas asked are all among the N - W others. */
+/** Returns the probability that all R queried replicas are among the N - W that lack the write. */
 function missProbability(counts: ReplicaCounts): number {
   checkCounts(counts)
   const { n, r, w } = counts

@@ -1,10 +1,8 @@
 /**
- * Probabilistically bounded staleness by Monte Carlo: from how long messages take, how soon after a write its readers
- * see it.
+ * The Monte Carlo model uses message latencies to estimate how soon readers see a write.
  *
- * WARS are the four ways of a message: write, acknowledgement, request, response. One run answers for every t at once,
- * since each trial gives the time after which its read would have been fresh. Left out: failures, repair, anti-entropy,
- * and two writes at once.
+ * WARS names the four messages: write, acknowledgement, read request and response. The model ignores failures, read
+ * repair, anti-entropy and concurrent writes.
  */
 import { type Random, randomFrom } from '../../core/base/random'
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
@@ -138,7 +136,7 @@ export function quantileOf(ascending: readonly number[], fraction: number): numb
   return ascending[Math.max(0, Math.ceil(fraction * ascending.length) - 1)] as number
 }
 
-/** What the four messages to and from one replica took in one trial. */
+/** The latencies of one replica's four messages in one trial. */
 interface Way {
   readonly write: number
   readonly ack: number

@@ -1,7 +1,8 @@
 /**
  * One attempt on one key: read all servers, then run a CASPaxos round on what was read.
  *
- * An attempt needs a quorum of servers that count (see `server.ts`), or else every server.
+ * A server "counts" unless it was emptied and may have forgotten a vote (see `server.ts`). An attempt needs a quorum of
+ * servers that count, or else every server. "Healing" restores the key on an emptied server.
  */
 import { operationId } from '../../core/base/operation-id'
 import type { AcceptorAnswer, AcceptorAsk } from '../protocols/acceptor'
@@ -45,7 +46,7 @@ export interface Attempt {
   readonly findEmptied: (report: (server: string) => void) => void
   /** Resolves after `ms`, or earlier when `until` does or the attempt is cancelled. */
   readonly pause: (ms: number, until?: Promise<unknown>) => Promise<void>
-  /** Returns the servers that owe an answer. */
+  /** Returns the servers with an unanswered request. */
   readonly silent: () => readonly string[]
   /** Ends all waiting. Requests that were sent continue. */
   readonly cancel: () => void

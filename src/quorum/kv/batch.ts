@@ -8,7 +8,7 @@ import { operationId } from '../../core/base/operation-id'
 import { applyOnce } from '../protocols/cas-state'
 import type { Register } from './record'
 
-/** What became of a call in one proposal. */
+/** The result of a call in one proposal. */
 export type Verdict =
   | { readonly kind: 'applied'; readonly result: unknown }
   | { readonly kind: 'threw'; readonly error: unknown }

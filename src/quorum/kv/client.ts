@@ -80,7 +80,7 @@ export interface QuorumKv<Value = Json> {
   ) => Promise<RunOutcome<readonly string[]>>
 }
 
-/** What the shell supplies. */
+/** The clock, timers and randomness of the platform. */
 export type KvPlatform = Required<Pick<QuorumKvOptions, 'now' | 'random' | 'sleep' | 'newId'>>
 
 type Method = keyof QuorumKv

@@ -143,7 +143,7 @@ export function keyQueue(
     if (typeof by === 'string') return by
     for (const [call, verdict] of agree(batch, number)) if (call.heals === undefined) call.settle(verdict, by)
 
-    // 5. An emptied server may vote on the key again once it holds what the others have decided.
+    // 5. An emptied server may vote on the key again once it holds the agreed value.
     if (healers.length === 0) current.findEmptied(onEmptied)
     for (const call of healers) call.settle({ kind: 'applied', result: await current.heal(call.heals as string) }, by)
     return undefined

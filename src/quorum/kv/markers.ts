@@ -1,8 +1,8 @@
 /**
- * The marker that each server keeps under a reserved key, by which a client tells an emptied server from a new one.
+ * Each server keeps a marker under a reserved key, so that clients can distinguish an emptied server from a new one.
  *
- * Every marker lists the servers that have joined. A server joins before its first vote, so one that is listed but
- * has no marker of its own was emptied.
+ * Every marker lists the servers that have joined. A server joins before its first vote, so one that is listed but has
+ * no marker of its own was emptied.
  */
 import { show } from '../../core/base/error'
 import type { KvBackend } from './backend'
@@ -130,7 +130,7 @@ export function markersOf(cluster: Cluster): Markers {
   const isBehind = (server: string): boolean => [...listedBy.values()].some(servers => !servers.has(server))
   const refresh = shared(now, async server => {
     await update(server)
-    // Its list may have had names that the others lack.
+    // Its list may have had names that the other lists lack.
     await Promise.all([...refreshed.add(server)].filter(isBehind).map(other => update(other)))
   })
 

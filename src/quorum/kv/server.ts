@@ -14,7 +14,7 @@ import type { KvBackend } from './backend'
 import type { Markers } from './markers'
 import { decodeRecord, encodeRecord, isConfirmed, type KvRecord, type Register, recordKey } from './record'
 
-/** What one server holds for the key. */
+/** The last known state of the key on one server. */
 export interface Seen {
   readonly text: string | undefined
   readonly record: KvRecord

@@ -1,8 +1,8 @@
 /**
- * Tickets, with which clients take turns on a contended key. They affect only who goes next, never correctness.
+ * Tickets, with which clients take turns on a contended key. They affect only fairness, never correctness.
  *
  * Backoff alone starves a distant client: a near one changes the record between each of its reads and writes. So a
- * client that keeps losing writes a ticket to a second key, and the others wait until it is released or expires.
+ * client that keeps losing writes a ticket to a second key, and other clients wait until it is released or expires.
  */
 import type { KvBackend } from './backend'
 
@@ -13,7 +13,7 @@ export interface Ticket {
   readonly untilMs: number
 }
 
-/** The longest life of a ticket. One that expires later comes from a wrong clock, and is ignored. */
+/** The maximum lifetime of a ticket. One that expires later comes from a wrong clock, and is ignored. */
 export const holdMsMax = 3000
 
 /** Always the same text, so that a distant client's compare-and-set succeeds whenever no ticket is held. */

@@ -36,13 +36,13 @@ export interface AbdState<Value> {
   readonly isTraced: boolean
 }
 
-/** What tells a read, a write and a resumed write apart. */
+/** The options that distinguish a read, a write and a resumed write. */
 export interface AbdPlan<Value> extends AbdOptions {
   /** The value and tag that are stored from the start, without a query. */
   readonly known?: Versioned<Tag, Value>
-  /** What a write makes of the largest tag; absent in a read and in a resumed write. */
+  /** Creates the tagged value from the largest tag found. Absent in a read and in a resumed write. */
   readonly write?: (largest: Tag) => Versioned<Tag, Value>
-  /** Present in a resumed write: it goes on when it has found a trace, and tells the value that it was to write. */
+  /** Present in a resumed write, which continues once it finds its first attempt, and returns this value. */
   readonly resumed?: { readonly value: Value }
 }
 
@@ -55,7 +55,6 @@ interface Run<Value> extends RoundRun {
 
 type State<Value> = AbdState<Value>
 
-/** The operation of a plan. */
 export function abdOperation<Value>(
   plan: AbdPlan<Value>,
 ): Operation<State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> {
@@ -120,7 +119,6 @@ function hear<Value>(
   }
 }
 
-/** A read quorum has told what it holds, or a write quorum holds what was stored. */
 function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>, Value> {
   const { phase, round, holders } = state
   const best = state.best as Versioned<Tag, Value>
@@ -130,8 +128,7 @@ function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>,
   if (resumed === undefined) {
     return storing(run, best, holders, system.writes.suffices(setOf(holders)) ? 'fast path taken' : 'written back')
   }
-  // A resumed write has no tag of its own to choose: it may be somewhere already, and a second tag would be a second
-  // write.
+  // A resumed write must not choose a tag. A replica may hold its first one, and a second tag would be a second write.
   if (state.isTraced) {
     return storing(run, best, holders, `resume found its ${best.version.writer === id ? 'own tag' : 'tag overwritten'}`)
   }
@@ -141,7 +138,7 @@ function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>,
 
 const noTrace = 'No replica that answered has this write. It may still take effect.'
 
-/** Everyone is to hold this, if those who do already are too few. */
+/** Starts the second phase, or ends the operation if a write quorum already holds `best`. */
 function storing<Value>(
   { system, resumed }: Run<Value>,
   best: Versioned<Tag, Value>,
@@ -154,7 +151,7 @@ function storing<Value>(
     : { state, isAsking: true, note }
 }
 
-/** A read has no effect, a write has none before it stores, and a resumed one may have had it before. */
+/** A read has no effect, and a write has none before it stores. A resumed write may have had one in an earlier run. */
 function isCertain<Value>({ write, resumed }: Run<Value>, { phase }: State<Value>): boolean {
   return resumed === undefined && (write === undefined || phase !== 'store')
 }

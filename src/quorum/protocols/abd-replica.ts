@@ -80,7 +80,7 @@ export function abdReplica<Value>(
   }
 }
 
-/** What is newer replaces what is held; of the two writes the one that loses is remembered. */
+/** Keeps the newer of two writes, and remembers the id of the older one. */
 function stored<Value>(
   state: AbdReplicaState<Value>,
   offered: Versioned<Tag, Value>,

@@ -52,8 +52,8 @@ export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
 }
 
 // Source: Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS
-// 1997), for many writers. We differ: the tag names the operation, not the writer, so one writer may have several
-// writes under way.
+// 1997), for many writers. We differ: the tag names the operation, not the writer, so one writer may run concurrent
+// writes.
 /**
  * Creates a linearizable write of a register. It takes two round trips, or one if resumed with its tag.
  *

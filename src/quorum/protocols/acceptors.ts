@@ -86,8 +86,8 @@ export function acceptors<Value>({
       const { floor, registers } = state
       const held = champGet(registers, key)
       if (ask.kind !== 'erase') {
-        // Who has erased nothing knows nothing of the key, and must not seem to: also when its floor was read from a
-        // disk.
+        // An acceptor that has erased nothing must answer without a value. The floor may have been loaded from disk, so
+        // its ballot is compared by value.
         const from = held ?? (isSameBallot(floor.promised, noBallot) ? initial : begun<Value>(floor, key))
         const replied = answer(from, ask)
         if (replied.state === from) return { state, answer: replied.answer }
@@ -106,7 +106,7 @@ export function acceptors<Value>({
   }
 }
 
-/** A register that is not there: no ballot brought it, and what it says of itself is what the floor says. */
+/** Returns the state of a missing register, which inherits the floor's promise, counters and rows. */
 function begun<Value>(
   { promised, version, places, dropped, rows }: AcceptorFloor,
   key: string,
@@ -115,7 +115,7 @@ function begun<Value>(
   return { promised, accepted: noBallot, value: { value: undefined, version, places, dropped, rows: own } }
 }
 
-/** The floor with one more register in it. A promise that was given since the tombstone stays one. */
+/** Adds an erased register to the floor. A promise made after the tombstone remains binding. */
 function sunk(
   floor: AcceptorFloor,
   key: string,
@@ -123,7 +123,7 @@ function sunk(
   erased: CasState<unknown>,
   rowsMax: number,
 ): AcceptorFloor {
-  // What stood there of an earlier life of the key is in the tombstone, or dropped by it.
+  // The tombstone already includes, or has dropped, the rows from an earlier removal of this key.
   const rows = [...floor.rows.filter(row => row.key !== key), ...erased.rows.map(row => ({ ...row, key }))]
   const spare = rows.splice(0, Math.max(0, rows.length - rowsMax))
   return {

@@ -1,6 +1,4 @@
-/**
- * Sends the asks of a plain quorum operation: to members, to stand-ins in their place, and to the silent ones again.
- */
+/** Sends the requests of a plain quorum operation. A stand-in is a non-member that replaces an unavailable member. */
 import type { Moment } from '../../core/base/protocol'
 import type { Quorums } from '../systems/quorums'
 import type { QuorumAsk } from './quorum-ask'
@@ -8,13 +6,13 @@ import type { QuorumPlan } from './quorum-plan'
 import { note, type Work } from './quorum-state'
 import { countStanding, membersFrom, type Slot, slotAs, slotOf } from './slots'
 
-/** What the asks of an operation have in common. */
+/** The key and plan that all requests of an operation share. */
 export interface Asking {
   readonly key: string
   readonly plan: QuorumPlan
 }
 
-/** Asks idle members, best first, until so many are open or have said yes, and until those would suffice. */
+/** Queries idle members in order, until at least `least` are pending or have agreed, and they could form a quorum. */
 export function openEnough<V>(work: Work<V, unknown>, asking: Asking, moment: Moment, least: number): void {
   const { suffices } = quorumsOfPhase(work, asking)
   let standing = countStanding(work.slots)
@@ -27,13 +25,12 @@ export function openEnough<V>(work: Work<V, unknown>, asking: Asking, moment: Mo
   }
 }
 
-/** The quorums that this phase is about. */
 export function quorumsOfPhase({ phase }: { readonly phase: string }, { plan }: Asking): Quorums {
   const { reads, writes } = plan.configuration.system
   return phase === 'store' ? writes : reads
 }
 
-/** Asks this replica for the member of a slot. */
+/** Sends the request of slot `i` to the replica `at`, which is the slot's member or a stand-in. */
 export function openAt<V>(work: Work<V, unknown>, asking: Asking, moment: Moment, i: number, at: string): void {
   const { member } = work.slots[i]!
   const slot = slotOf<V>(member, at, ++work.calls, 'open', undefined)
@@ -42,8 +39,8 @@ export function openAt<V>(work: Work<V, unknown>, asking: Asking, moment: Moment
 }
 
 /**
- * Lets the next stand-in take the place of a member that cannot: under sloppy counting it is asked instead, under
- * strict counting it is given a hint that nobody counts.
+ * Replaces an unavailable member by the next stand-in. With sloppy counting its answer counts. With strict counting it
+ * only receives the write for hinted handoff.
  */
 export function standIn<V>(work: Work<V, unknown>, asking: Asking, moment: Moment, i: number): void {
   const [at, ...spare] = work.spare
@@ -55,15 +52,15 @@ export function standIn<V>(work: Work<V, unknown>, asking: Asking, moment: Momen
   note(work, work.phase === 'store' ? 'hint sent' : 'stand-in asked')
   if (isSloppy) openAt(work, asking, moment, i, at)
   else {
-    // A copy of what is written exists from now on, and will be replayed.
+    // The hint will be replayed, so the write can no longer be `failed`.
     work.mayHold = true
     send(work, asking, moment, slotOf<V>(member, at, ++work.calls, 'open', undefined))
   }
 }
 
 /**
- * One more member or, when there is none left, those that are silent once more, each under its number, and those that
- * were said to be down: whoever said so may be wrong.
+ * Queries one more member. If none is left, resends unanswered requests under their numbers, and also tries the members
+ * that were believed to be down.
  */
 export function askAgain<V>(work: Work<V, unknown>, asking: Asking, moment: Moment): void {
   const { plan } = asking
@@ -78,7 +75,7 @@ export function askAgain<V>(work: Work<V, unknown>, asking: Asking, moment: Mome
     if (slot.call === 0) openAt(work, asking, moment, i, slot.member)
     if (slot.call === 0 || (slot.state !== 'open' && slot.state !== 'lost')) return
     work.slots[i] = slotAs(slot, 'open')
-    // A refusal of the second sending says nothing of the first.
+    // The first copy may be applied even if this one is refused.
     if (work.phase === 'store') work.mayHold = true
     send(work, asking, moment, slot)
   })

@@ -12,17 +12,15 @@ export interface Ballot {
 /** Below every ballot that is proposed. */
 export const noBallot: Ballot = /* @__PURE__ */ ballotOf(0, '')
 
-/** Makes every ballot, so that all have one shape. */
+/** Creates all ballots, so that they share one hidden class. */
 export function ballotOf(counter: number, proposer: string): Ballot {
   return { counter, proposer }
 }
 
-/** Whether `a` comes before `b`. */
 export function isBelow(a: Ballot, b: Ballot): boolean {
   return a.counter < b.counter || (a.counter === b.counter && a.proposer < b.proposer)
 }
 
-/** Whether both are one ballot. */
 export function isSameBallot(a: Ballot, b: Ballot): boolean {
   return a.counter === b.counter && a.proposer === b.proposer
 }

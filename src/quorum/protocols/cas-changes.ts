@@ -1,4 +1,4 @@
-/** The common changes of a CASPaxos register, as pure functions. `cas-paxos.ts` runs them. */
+/** The common changes of a CASPaxos register, as pure functions. */
 import type { CasChange } from './cas-state'
 
 /**

@@ -89,7 +89,7 @@ export interface CasOperationState<Value> {
   readonly version: number
 }
 
-/** How far it is then. Written out, since a spread takes ten times as long. */
+/** Returns an updated copy. The properties are written out, since a spread takes ten times as long. */
 export function casStateWith<Value>(
   state: CasOperationState<Value>,
   parts: Partial<CasOperationState<Value>>,
@@ -124,21 +124,18 @@ export interface CasOperation<Value, Result>
     CasAnswer<Value, Result>
   > {}
 
-/** An operation with all that its steps need. */
+/** The id, change and options of an operation, with defaults filled in. */
 export interface CasRun<Value, Result> extends Required<Omit<CasOptions<Value>, 'hint'>> {
   readonly id: OperationId
   /** Undefined for a read. */
   readonly change: CasChange<Value, Result> | undefined
-  /** Makes the next state of the whole register, where several operations were prepared together. */
+  /** Computes the next state of the whole register, for a batch of operations. */
   readonly prepared?: ((found: CasState<Value>) => CasState<Value>) | undefined
   readonly hint?: CasHint<Value> | undefined
 }
 
-/** What a proposer hears. */
 export type CasEvent<Value> = OperationEvent<AcceptorAnswer<CasState<Value>>>
 
-/** What a proposer asks for. */
 export type CasEffect<Value, Result> = OperationEffect<AcceptorAsk<CasState<Value>>, CasAnswer<Value, Result>>
 
-/** What a step gives. */
 export type CasStep<Value, Result> = Step<CasOperationState<Value>, CasEffect<Value, Result>>

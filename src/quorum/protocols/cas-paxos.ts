@@ -72,9 +72,8 @@ export function casRead<Value>(id: OperationId, options: CasOptions<Value>): Cas
 }
 
 /**
- * Has the state accepted that `prepared` makes of what is agreed on: several operations in one round, each with its
- * row. Called for every attempt; it gives back what it finds if that is not what the operations were made of. Only `ok`
- * tells which of them are done.
+ * Proposes a batch of operations in one round. Each attempt calls `prepared` with the state that it found. If the batch
+ * does not apply to that state, `prepared` returns it unchanged. Only `ok` shows which operations were applied.
  */
 export function casPrepared<Value>(
   id: OperationId,
@@ -95,7 +94,7 @@ function operationOf<Value, Result>(
   return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
 }
 
-/** An operation with what was left out. */
+/** Fills in the defaults. */
 export function casRunOf<Value, Result>(
   id: OperationId,
   change: CasChange<Value, Result> | undefined,
@@ -115,7 +114,6 @@ export function casRunOf<Value, Result>(
   }
 }
 
-/** Before it begins. Written out, since spreads of several literals take longer than a whole phase. */
 export function initialOf<Value>(hint: CasHint<Value> | undefined): CasOperationState<Value> {
   return {
     phase: 'new',

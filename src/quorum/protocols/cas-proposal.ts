@@ -1,8 +1,4 @@
-/**
- * The steps of a CASPaxos proposer: prepare, accept, and what to do about refusals and silence.
- *
- * Left out: what the register remembers of operations (`cas-state.ts`), and what is public (`cas-paxos.ts`).
- */
+/** The steps of a CASPaxos proposer: prepare, accept, and retries after refusals and timeouts. */
 import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
 import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './ballot'
 import { type CasAnswer, type CasOperationState, type CasRun, casStateWith } from './cas-operation'
@@ -13,7 +9,6 @@ import type { Rounds, Turn } from './rounds'
 type State<Value> = CasOperationState<Value>
 type Next<Value, Result> = Turn<State<Value>, CasAnswer<Value, Result>>
 
-/** What a proposer does, for any value and result. */
 export function proposer<V, R>(): Rounds<
   CasRun<V, R>,
   State<V>,
@@ -24,7 +19,6 @@ export function proposer<V, R>(): Rounds<
   return { ask, quorums, begin, hear, refused, enough, again, isCertain }
 }
 
-/** What is asked in the phase. */
 function ask<V, R>(run: CasRun<V, R>, { phase, ballot, value }: State<V>): AcceptorAsk<CasState<V>> {
   if (phase === 'prepare') return { kind: 'prepare', ballot }
   const found = value as CasState<V>
@@ -48,7 +42,7 @@ function begin<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   )
 }
 
-/** Begins an attempt with a ballot above all that were heard of. */
+/** Begins an attempt with a ballot above all ballots seen. */
 function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<V, R> {
   const attempts = state.attempts + 1
   if (attempts > run.attemptsMax) return end(state, `No agreement in ${run.attemptsMax} attempts.`)
@@ -72,7 +66,7 @@ function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<
 }
 
 function hear<V>(_: unknown, state: State<V>, round: Round, answer: AcceptorAnswer<CasState<V>>): State<V> {
-  // A register that was erased comes with no ballot, but with what is left of it.
+  // An erased register has no accepted ballot, but still has a state with its counters and rows.
   const isNewer = answer.kind === 'promised' && (state.value === undefined || isBelow(state.accepted, answer.accepted))
   return isNewer
     ? casStateWith(state, { round, accepted: answer.accepted, value: answer.value })
@@ -83,7 +77,7 @@ function enough<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   return state.phase === 'prepare' ? accept(run, state) : agreed(run, state)
 }
 
-/** Changes what was found, and asks all to accept it. */
+/** Applies the change to the newest state found, and starts phase 2. */
 function accept<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const { change, prepared } = run
   const found = state.value ?? emptyCasState<V>()
@@ -92,8 +86,8 @@ function accept<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
     return proposing(state, next, next.value, next.version)
   }
   try {
-    // What was never tried before can only have been done after what its first attempt found, on whichever branch that
-    // was.
+    // A first run can only have been applied after a state that one of its attempts found. The attempts may have seen
+    // different branches, hence the minimum.
     const since = run.isResumed ? run.since : Math.min(state.since, found.places)
     const applied = applyOnce(found, change, { id: run.id, since, rowsMax: run.rowsMax })
     if (applied.kind === 'done') {
@@ -106,7 +100,7 @@ function accept<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
         isAgain ? 'resume recognised' : undefined,
       )
     }
-    // Whoever sent it is forgotten, or was this run.
+    // This run or an earlier one may have applied the operation, so the outcome must be `unknown`.
     return end(casStateWith(state, { isSent: true }), applied.reason, 'operation forgotten')
   } catch (error) {
     return end(state, `The change threw: ${String(error)}`)
@@ -121,7 +115,7 @@ function proposing<V, R>(
   note?: string,
 ): Next<V, R> {
   const round = roundOf(state.round.call + 1)
-  // The next ballot may be promised with this one, and what is promised cannot be prepared.
+  // Accepting may also promise the next ballot, which then cannot be prepared.
   const counter = Math.max(state.counter, state.ballot.counter + 1)
   const next: State<V> = casStateWith(state, { phase: 'accept', round, counter, value, result, version, isSent: true })
   return { state: next, isAsking: true, note }
@@ -130,8 +124,7 @@ function proposing<V, R>(
 function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const { ballot, counter, result, version, isHinted } = state
   const value = state.value as CasState<V>
-  // A ballot between the two would have to be promised by a read quorum, which meets those who promised `next` when
-  // they accepted.
+  // A ballot between the two would need promises from a read quorum, which overlaps the acceptors that promised `next`.
   const promised = { ballot: nextOf(ballot), state: value }
   const hint = run.isPromising ? { counter, promised } : { counter }
   const answer = { result: result as R, version, place: value.places, hint }
@@ -139,8 +132,8 @@ function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
 }
 
 /**
- * Others may still suffice, but they are not awaited for long: they have heard of the larger ballot too, or cannot be
- * reached.
+ * The remaining acceptors may still form a quorum, but get only one backoff period. They have probably promised the
+ * larger ballot too, or are unreachable.
  */
 function refused<V, R>(
   run: CasRun<V, R>,
@@ -151,28 +144,28 @@ function refused<V, R>(
 ): Next<V, R> | undefined {
   if (answer.kind !== 'refused') return undefined
   const promised = answer.ballot
-  // A ballot of its own is in the answer to a doubled prepare, which overtook that to the first copy.
+  // A refusal with our own ballot answers a duplicated prepare, and has overtaken the answer to the original.
   if (state.round.no.includes(from) || isSameBallot(promised, state.ballot)) return { state }
   const counter = Math.max(state.counter, promised.counter)
   const isFirst = state.round.no.length === state.round.lost.length
   const conflicts = state.conflicts + (isFirst ? 1 : 0)
   const next = casStateWith(state, { counter, conflicts, round: counted(state.round, from, 'refused') })
   const note = !isFirst ? undefined : state.isHinted ? 'promise dropped' : 'ballot conflict'
-  // The first conflict mostly means that the counter was old, and there is nobody to wait for.
+  // The first conflict usually means an outdated counter and no competing proposer, so it needs no backoff.
   if (conflicts === 1 && !quorums(run, next).isPossible(setOf(next.round.no))) return prepare(run, next, note)
   return isFirst ? { state: next, waitMs: backOffMs(run.backOffMs, conflicts, random), note } : { state: next }
 }
 
-/** An attempt has taken too long, or too long after a conflict. */
+/** Retries after a timeout or a backoff. */
 function again<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const { phase, attempts, round } = state
-  // To accept twice is to accept once, so a ballot that nobody has refused need not be given up.
+  // Accepting is idempotent, so a ballot that no acceptor has refused can be resent.
   const isKept = phase === 'accept' && round.no.length === 0 && attempts < run.attemptsMax
   if (!isKept) return prepare(run, state, round.no.length > 0 ? undefined : 'no answer')
   return { state: casStateWith(state, { attempts: attempts + 1 }), isAsking: true, note: 'no answer' }
 }
 
-/** Nothing was stored until acceptors were asked to accept, and never by a read. */
+/** A read has no effect, and a change has none until an `accept` is sent. */
 function isCertain<V, R>({ change, isResumed }: CasRun<V, R>, { isSent }: State<V>): boolean {
   return change === undefined || !(isSent || isResumed)
 }

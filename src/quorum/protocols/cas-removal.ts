@@ -21,9 +21,9 @@ export interface CasRemoval<Value>
   extends Operation<CasOperationState<Value>, RegisterAsk<Value>, RegisterAnswer<Value>, boolean> {}
 
 // Three round trips to all members. It is `failed` until all have accepted that there is no value, and `unknown`
-// afterwards. Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ: no
-// proposer is asked to drop what it has cached or to count on, as erased registers refuse whatever is not above the
-// tombstone, and say what is. So proposers may come and go, and nobody needs to know them.
+// afterwards. Source: Rystsov, "CASPaxos: Replicated State Machines without Logs" (2018), section 3.1. We differ:
+// proposers need not drop their caches or advance their counters, because erased registers refuse old ballots and
+// report the promised one. So the set of proposers need not be known.
 /**
  * Creates an operation that erases a deleted register from all members. Its value is false, and nothing is lost, if the
  * register has a value.
@@ -45,16 +45,15 @@ export interface CasRemoval<Value>
 export function casRemove<Value>(id: OperationId, options: CasOptions<Value>): CasRemoval<Value> {
   const { members, reads } = options.system
   const system = pairOf(reads, quorumsOf({ needed: members.length, of: members }))
-  // With the promise of the next ballot, which nobody uses, a late copy of what was accepted does not bring the
-  // tombstone back.
+  // Promising an unused next ballot keeps a late duplicate of the `accept` from restoring the tombstone.
   const run = casRunOf<Value, never>(id, undefined, { ...options, system, isPromising: true })
   const rounds = remover<Value>()
   return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
 }
 
-/** What a proposer of a read does, and one round more. */
+/** The rounds of a read, followed by a round that erases. */
 function remover<V>(): Rounds<CasRun<V, never>, State<V>, RegisterAsk<V>, RegisterAnswer<V>, boolean> {
-  // Only its last turn has a value, which is never taken.
+  // The cast is safe, because the step that returns the read's value is never called.
   const reader = proposer<V, never>() as unknown as ReturnType<typeof remover<V>>
   const { ask, quorums, begin, hear, refused, enough, again } = reader
   return {

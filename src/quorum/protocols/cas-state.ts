@@ -49,22 +49,21 @@ export interface Changed<Value, Result> {
  */
 export type CasChange<Value, Result> = (value: Value | undefined, version: number) => Changed<Value, Result>
 
-/** What an operation finds when it comes to a register. */
+/** The result of `applyOnce`. `lost` means that the register no longer knows whether the operation was applied. */
 export type Applied<Value, Result> =
   | {
       readonly kind: 'done'
       readonly state: CasState<Value>
       readonly result: Result
       readonly version: number
-      /** Whether it had been done before. */
+      /** True if the operation had already been applied. */
       readonly isAgain: boolean
     }
   | { readonly kind: 'lost'; readonly reason: string }
 
-/** How an operation comes to a register. */
 export interface Coming {
   readonly id: OperationId
-  /** The operation cannot have been done at this place or before. */
+  /** The operation cannot have been applied at or before this position. */
   readonly since: number
   readonly rowsMax: number
 }
@@ -103,7 +102,7 @@ export function applyOnce<Value, Result>(
   const version = value === state.value ? state.version : state.version + 1
   const place = state.places + 1
   const others = state.rows.filter(row => row !== known)
-  // Its own row stays, however few are kept.
+  // This operation's row is kept even if `rowsMax` is 0.
   const spare = others.splice(0, others.length + 1 - rowsMax)
   const dropped = spare.at(-1)?.place ?? state.dropped
   others.push({ writer, number, result, version, place })

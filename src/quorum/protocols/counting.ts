@@ -1,20 +1,17 @@
-/**
- * Counts what replicas answer: by member, of this epoch, as durable as the plan asks for.
- */
+/** Counts answers by member. An answer counts only if it has the plan's epoch and durability. */
 import type { Moment } from '../../core/base/protocol'
 import { type Asking, openEnough, standIn } from './asking'
 import type { QuorumAnswer } from './quorum-ask'
 import { note, type Work } from './quorum-state'
 import { countStanding, slotAs } from './slots'
 
-/** An answer that came. */
 interface Came<V> extends Moment {
   readonly from: string
   readonly call: number
   readonly answer: QuorumAnswer<V>
 }
 
-/** Counts an answer; whether it told anything. */
+/** Returns true if the answer changed the state. */
 export function countAnswer<V>(work: Work<V, unknown>, asking: Asking, came: Came<V>): boolean {
   const { answer } = came
   const i = slotAwaiting(work, came)
@@ -22,11 +19,11 @@ export function countAnswer<V>(work: Work<V, unknown>, asking: Asking, came: Cam
   const { plan } = asking
   const { epoch } = plan.configuration
   if (answer.kind === 'refused') {
-    // A replica that is behind may come to this epoch and take a copy of the ask that is still under way.
+    // A replica in an earlier epoch may catch up, and then apply a duplicate that is still in flight.
     return countNo(work, asking, came, i, answer.epoch < epoch ? 'lost' : 'no')
   }
   if (answer.epoch !== epoch) {
-    // It may have stored it all the same; only it does not count here.
+    // The replica may have stored the write, although its answer does not count.
     note(work, 'other epoch')
     return countNo(work, asking, came, i, 'lost')
   }
@@ -39,7 +36,7 @@ export function countAnswer<V>(work: Work<V, unknown>, asking: Asking, came: Cam
   return true
 }
 
-/** Counts an ask that failed; whether it told anything. */
+/** Returns true if the failure changed the state. */
 export function countFailure<V>(
   work: Work<V, unknown>,
   asking: Asking,
@@ -49,7 +46,7 @@ export function countFailure<V>(
   return i >= 0 && work.slots[i]!.state === 'open' && countNo(work, asking, event, i, event.isCertain ? 'no' : 'lost')
 }
 
-/** The slot whose ask this is about; -1 when it is settled or was asked of another. */
+/** Returns the index of the slot that waits for this answer, or -1. */
 function slotAwaiting<V>({ slots, effects }: Work<V, unknown>, { from, call }: { from: string; call: number }): number {
   let i = slots.length - 1
   while (i >= 0 && (slots[i]!.call !== call || slots[i]!.at !== from)) i--
@@ -58,7 +55,7 @@ function slotAwaiting<V>({ slots, effects }: Work<V, unknown>, { from, call }: {
   return state === 'open' || state === 'lost' ? i : -1
 }
 
-/** Then another is asked in its place: a member that a read has not asked yet, or a stand-in. */
+/** Marks a slot as failed, and tries a stand-in or a member that was not queried yet. */
 function countNo<V>(work: Work<V, unknown>, asking: Asking, moment: Moment, i: number, as: 'no' | 'lost'): true {
   const slot = work.slots[i]!
   const before = countStanding(work.slots)

@@ -1,9 +1,6 @@
 /**
- * Epochs around any replica and any operation: who has gone on to a later configuration does not count for an earlier
- * one.
- *
- * So answers of different epochs never add up, whatever the protocol. Left out: which configurations there are, and how
- * they follow each other (`configuration.ts`).
+ * Adds epochs (configuration versions) to any replica and operation. A replica rejects requests from earlier epochs, so
+ * answers from different epochs never add up to a quorum. `systems/configuration.ts` defines the epochs.
  */
 import type { Step } from '../../core/base/machine'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
@@ -77,7 +74,7 @@ export function fencedOperation<State, Ask, Answer, Value>(
   return { ...rest, step: (state, event) => step(state, unfenced(event)) }
 }
 
-/** The operation with something around each of its asks. */
+/** Wraps each request that an operation sends. */
 export function askingWith<State, Ask, Wrapped, Answer, Value>(
   { id, initial, step }: Operation<State, Ask, Answer, Value>,
   wrap: (ask: Ask) => Wrapped,

@@ -50,8 +50,8 @@ export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V>
   return ofTarget === undefined ? undefined : champGet(ofTarget, key)
 }
 
-// Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ:
-// one hint a member and key, joined, so that the order of replay is of no matter.
+// Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ:
+// hints for one member and key are merged, so the order of replay does not matter.
 /**
  * Adds a hint, or merges it with the one for the same member and key. The later expiry wins. Returns `hints` itself if
  * nothing changes.

@@ -22,7 +22,7 @@ export interface JoinOf<Value> {
 }
 
 // An answer takes at most two joins. Source: Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication
-// of State-Based CRDTs without Logs" (PODC 2019). We differ: an answer without value says that nothing else is held.
+// of State-Based CRDTs without Logs" (PODC 2019). We differ: an answer omits a state that equals the value sent.
 /**
  * Creates the replica function for `latticeRead` and `latticeUpdate`. Persist its state before you send the answer.
  *

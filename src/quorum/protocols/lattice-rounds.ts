@@ -36,7 +36,7 @@ export interface LatticeOperationState<Value> {
 export interface LatticeOperation<Value, Answer>
   extends Operation<LatticeOperationState<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> {}
 
-/** An operation with all that its steps need. */
+/** The id, update and options of an operation, with defaults filled in. */
 export interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
   readonly id: OperationId
   /** Undefined for a read. */
@@ -45,7 +45,6 @@ export interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
 
 type State<Value> = LatticeOperationState<Value>
 
-/** The operation of a run. */
 export function latticeOperation<Value, Answer>(run: LatticeRun<Value>): LatticeOperation<Value, Answer> {
   const rounds: Rounds<LatticeRun<Value>, State<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> = {
     ...{ ask, quorums, begin, hear, enough, again, isCertain },
@@ -62,7 +61,7 @@ function ask<Value>(_: unknown, { asked }: State<Value>): LatticeAsk<Value> {
   return asked === undefined ? { kind: 'query' } : { kind: 'store', value: asked }
 }
 
-/** Of two sets that are read and write quorums at once, any two meet. */
+/** A read needs a set that is both a read and a write quorum, because any two such sets overlap. */
 function quorums<V>({ update, system: { reads, writes } }: LatticeRun<V>): Pick<Quorums, 'suffices' | 'isPossible'> {
   if (update !== undefined) return writes
   return {
@@ -71,7 +70,7 @@ function quorums<V>({ update, system: { reads, writes } }: LatticeRun<V>): Pick<
   }
 }
 
-/** A round: all are asked to store what was found, or in a first read what they hold. */
+/** Starts a round that stores `asked` on all replicas, or queries them if it is undefined. */
 function asking<V, A>(state: State<V>, asked: V | undefined, attempts: number, note?: string): Turn<State<V>, A> {
   const round = roundOf(state.round.call + 1)
   return { state: { ...state, phase: 'open', round, asked, same: [], attempts }, isAsking: true, note }
@@ -98,7 +97,7 @@ function hear<V>(
   const { asked, found } = state
   const value = answer.kind === 'holds' ? answer.value : (asked as V)
   const next = join(found, value)
-  // Who has agreed so far did not hold what has just been found.
+  // If the join has grown, the replicas that matched it before no longer do.
   const others = next === found ? state.same : []
   return { ...state, round, found: next, same: join(value, next) === value ? [...others, from] : others }
 }
@@ -117,7 +116,7 @@ function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
   }
 }
 
-/** A read has no effect; what it stores others have written. */
+/** A read has no effect, because it stores only values that were already written. */
 function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
   return update === undefined || phase === 'new'
 }

@@ -27,10 +27,7 @@ export type OperationEvent<Answer> = Moment &
     | { readonly kind: 'abort' }
   )
 
-/**
- * The same event as a failure: for answers that refuse. Not certain, since another copy of the ask may have had an
- * effect.
- */
+/** Turns a refusal into a failure. It is not certain, since a duplicate of the request may have had an effect. */
 export function failureOf<Answer>(event: Extract<OperationEvent<Answer>, { kind: 'answer' }>): OperationEvent<never> {
   const { from, call, wallMs, monotonicMs, random } = event
   return { kind: 'failure', from, call, isCertain: false, wallMs, monotonicMs, random }

@@ -1,9 +1,8 @@
 /**
- * The machine behind plain quorum reads and writes: at most one round of reads and one of writes, each until a quorum
- * has said yes or cannot any more.
+ * The state machine of plain quorum reads and writes. It has at most one query phase and one store phase, each of which
+ * runs until a quorum has answered or is impossible.
  *
- * What differs between reads and writes, and between kinds of repair, is in its parts. Left out: agreement. Two
- * operations at a time see each other or not; versions decide what remains.
+ * There is no consensus. Concurrent operations may miss each other, and versions decide which value remains.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Answers, failed, unknown } from '../../core/base/outcome'
@@ -24,23 +23,22 @@ import {
 import { membersFrom, type Slot } from './slots'
 import type { Versioning } from './versioning'
 
-/** Of what an operation is made. */
+/** The parts in which reads and writes differ. */
 interface QuorumParts<V, Value> extends Asking {
   readonly id: OperationId
   readonly join: Versioning<V>
-  /** Given at once: nothing is read before it is stored. */
+  /** A value to store without a query phase. */
   readonly given: V | undefined
   /**
-   * `work.versioned` is what a quorum found. Whether that is all, or asks are under way to store what stands there now.
+   * Called with the query's result in `work.versioned`. Returns `store` if it has started a store phase to wait for.
    */
   readonly found: (work: Work<V, Value>, moment: Moment) => 'done' | 'store'
   /** The value of the outcome. */
   readonly value: (versioned: V | undefined) => Value
-  /** A read stores nothing that was not stored before, so that it never ends as unknown. */
+  /** A read stores only values that were already written, so it is never `unknown`. */
   readonly isRead: boolean
 }
 
-/** The operation made of these parts. */
 export function quorumOperation<V, Value>(parts: QuorumParts<V, Value>): QuorumOperation<V, Value> {
   return {
     id: parts.id,
@@ -57,14 +55,14 @@ export function quorumOperation<V, Value>(parts: QuorumParts<V, Value>): QuorumO
 
 const nothing: readonly QuorumEffect<never, never>[] = []
 
-/** Begins the round of writes: to every member, and as hints for those that are down. */
+/** Begins the store phase. Sends the value to every member, or to a stand-in if the member is down. */
 export function storeEverywhere<V>(work: Work<V, unknown>, asking: Asking, moment: Moment): void {
   enter(work, 'store', asking.plan)
   replaceDown(work, asking, moment)
   openEnough(work, asking, moment, work.slots.length)
 }
 
-/** Takes the event in; whether it told anything. */
+/** Returns true if the event changed the state. */
 function hear<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, event: QuorumEvent<V>): boolean {
   const isNew = work.phase === 'new'
   if (isNew && event.kind !== 'begin' && event.kind !== 'abort') return false
@@ -90,7 +88,7 @@ function begin<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mom
   const { plan, given } = parts
   const { reads, writes } = plan.configuration.system
   enter(work, 'query', plan)
-  // Under sloppy counting each stand-in can take the place of one that is down.
+  // With sloppy counting, each stand-in can replace one member that is down.
   let spare = plan.counting === 'sloppy' ? plan.standIns.length : 0
   const up = new Set(plan.order.filter(member => !plan.down.includes(member) || spare-- > 0))
   if ((given === undefined && !reads.suffices(up)) || (!parts.isRead && !writes.suffices(up))) {
@@ -113,7 +111,7 @@ function replaceDown<V>(work: Work<V, unknown>, asking: Asking, moment: Moment):
   for (let i = 0; i < work.slots.length; i++) if (work.slots[i]!.state === 'no') standIn(work, asking, moment, i)
 }
 
-/** Goes on when a quorum has said yes, and stops when none can any more. */
+/** Ends the phase if a quorum has agreed, and the operation if a quorum is impossible. */
 function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, moment: Moment): void {
   const { suffices } = quorumsOfPhase(work, parts)
   if (suffices(membersFrom(heardIn(work, parts), 'yes'))) {
@@ -125,9 +123,7 @@ function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, mo
   }
 }
 
-/**
- * The slots whose yes counts: where not finding waits, only those that found something while another may answer still.
- */
+/** Returns the slots that count. With `notFound: 'waits'`, empty answers count only once no more can arrive. */
 function heardIn<V>({ phase, slots }: Work<V, unknown>, { plan }: Asking): readonly Slot<V>[] {
   const isWaiting =
     phase === 'query' && plan.notFound === 'waits' && slots.some(({ state }) => state === 'open' || state === 'idle')
@@ -144,7 +140,7 @@ function foundQuorum<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value
   else if (isOpen(work)) settle(work, parts, moment)
 }
 
-/** Not done; a function, since a step's draft changes under the compiler's eyes. */
+/** A function, because TypeScript would keep `phase` narrowed across calls that change it. */
 function isOpen({ phase }: { readonly phase: string }): boolean {
   return phase !== 'done'
 }
@@ -152,14 +148,14 @@ function isOpen({ phase }: { readonly phase: string }): boolean {
 function finish<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, answers: Required<Answers>): void {
   const { needed, got, by, refused } = answers
   work.phase = 'done'
-  // Written out: to spread the answers takes longer than all the rest of a step.
+  // A spread here would take longer than the rest of the step.
   work.effects.push({
     kind: 'done',
     outcome: { kind: 'ok', value: parts.value(work.versioned), needed, got, by, refused },
   })
 }
 
-/** Without a quorum: unknown as soon as any replica may hold what is being written. */
+/** Ends without a quorum. The outcome is `unknown` if any replica may hold the write. */
 function end<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, reason: string): void {
   const answers = answersOf(work, parts)
   const isAnywhere = work.mayHold || work.slots.some(({ state }) => state !== 'no' && state !== 'idle')

@@ -1,5 +1,5 @@
 /**
- * Whom a quorum operation asks, in which order, how many at once, and what counts: its policy as a value, checked once.
+ * The validated policy of plain quorum operations: which replicas to query, in which order, and which answers count.
  */
 import { show } from '../../core/base/error'
 import { checkThat, checkWhole } from '../systems/checks'
@@ -68,9 +68,8 @@ export interface QuorumPlan extends Required<Omit<QuorumPolicy, 'againMs'>>, Pic
   readonly neededWrite: number
 }
 
-// O(n²), n = members and stand-ins. Source: DeCandia and others, "Dynamo: Amazon's Highly Available Key-value Store"
-// (SOSP 2007), sections 4.5 and 4.6. We differ: strict unless told otherwise, and the members are a configuration,
-// never the healthy ones.
+// O(n²), n = members and stand-ins. Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP
+// 2007), sections 4.5 and 4.6. We differ: counting is strict by default, and N includes unhealthy members.
 /**
  * Validates a policy for `quorumRead` and `quorumWrite`, and fills in strict defaults. Create it once and reuse it.
  *
@@ -100,7 +99,7 @@ export function quorumPlan(policy: QuorumPolicy): QuorumPlan {
     standIns,
     deadlineMs: policy.deadlineMs,
     down: policy.down ?? [],
-    // Whoever waits for more than emptiness must ask all.
+    // Any member may be the only one with a value.
     atOnce: policy.notFound === 'waits' ? members.length : (policy.atOnce ?? members.length),
     counting: policy.counting ?? 'strict',
     windowMs: policy.windowMs ?? threeHoursMs,

@@ -54,7 +54,8 @@ export function quorumReplica<V>(
       const isOwn = target === id
       const held = isOwn ? champGet(copies, key) : hintOf(hints, target, key)?.versioned
       if (ask.epoch !== epoch) {
-        // A copy of the ask may have come earlier, in its epoch; only what is not held was certainly never taken.
+        // A duplicate may have been applied in its own epoch. So a write is refused only if the replica does not hold
+        // it.
         const isHeld = ask.kind === 'write' && held !== undefined && join(held, ask.versioned) === held
         return { state, answer: isHeld ? stored : { kind: 'refused', epoch, reason: 'It is in another epoch.' } }
       }

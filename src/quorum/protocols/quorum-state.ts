@@ -22,13 +22,11 @@ export interface QuorumState<V> {
 /** An operation that `quorumRead` or `quorumWrite` creates. */
 export type QuorumOperation<V, Value> = Operation<QuorumState<V>, QuorumAsk<V>, QuorumAnswer<V>, Value>
 
-/** What it hears. */
 export type QuorumEvent<V> = OperationEvent<QuorumAnswer<V>>
 
-/** What it asks for. */
 export type QuorumEffect<V, Value> = OperationEffect<QuorumAsk<V>, Value>
 
-/** A state while a step changes it. Never leaves the step. */
+/** A mutable copy of the state, which exists only during one step. */
 export interface Work<V, Value> {
   phase: QuorumState<V>['phase']
   slots: Slot<V>[]
@@ -39,22 +37,19 @@ export interface Work<V, Value> {
   readonly effects: QuorumEffect<V, Value>[]
 }
 
-/** An operation that has not begun. */
 export function newQuorumState<V>(): QuorumState<V> {
   return quorumState<V>('new', [], 0, [], false, undefined)
 }
 
-/** A draft of the state. */
 export function workOf<V, Value>({ phase, slots, calls, spare, mayHold, versioned }: QuorumState<V>): Work<V, Value> {
   return { phase, slots: slots.slice(), calls, spare, mayHold, versioned, effects: [] }
 }
 
-/** The state that a draft came to. */
 export function stateOfWork<V>(work: Work<V, unknown>): QuorumState<V> {
   return quorumState(work.phase, work.slots, work.calls, work.spare, work.mayHold, work.versioned)
 }
 
-/** Begins a phase: one slot for each member, those that are down out already. */
+/** Begins a phase with one slot per member. Members that are down start as `no`. */
 export function enter<V>(
   work: Work<V, unknown>,
   phase: 'query' | 'store',
@@ -68,7 +63,7 @@ export function enter<V>(
   }
 }
 
-/** Notes something rare. */
+/** Reports a rare state, which simulations count. */
 export function note(work: Work<unknown, unknown>, text: string): void {
   work.effects.push({ kind: 'note', note: text })
 }

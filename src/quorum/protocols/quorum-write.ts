@@ -21,9 +21,9 @@ export interface QuorumWriteOptions<V> {
 }
 
 // One round trip, or two with a query phase. A step is O(members). If quorums overlap, a version from a query phase is
-// newer than every acknowledged write, regardless of clocks. The operation ends as soon as no quorum is possible.
-// Source: Lynch, Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS
-// 1997), for the query phase. We differ: any version that can be joined will do.
+// newer than every acknowledged write, regardless of clocks. The operation stops once no quorum is possible. Source:
+// Lynch, Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS 1997), for
+// the query phase. We differ in allowing any version that can be joined.
 /**
  * Creates a write that sends a versioned value to all members and waits for a write quorum.
  *
@@ -55,7 +55,7 @@ export function quorumWrite<V>(options: QuorumWriteOptions<V>): QuorumOperation<
     join,
     given: isMade ? undefined : write,
     isRead: false,
-    // Done is only what was stored, so there is something.
+    // A successful write has stored a value.
     value: versioned => versioned as V,
     found: (work, moment) => {
       work.versioned = isMade ? (write as (found: V | undefined) => V)(work.versioned) : write

@@ -1,9 +1,6 @@
 /**
- * Read repair: what a read that found replicas stale sends them, and what it waits for.
- *
- * What is sent is the join of all that was found, and replicas join it with what they hold, so that a repair never
- * undoes what came in the meantime. Left out: replicas that had not answered when the read had its quorum; anti-entropy
- * reaches them.
+ * Read repair sends the join of all answers to the stale replicas. They merge it, so a repair never undoes a concurrent
+ * write. Replicas that answer after the quorum is reached are left to anti-entropy.
  */
 import type { Moment } from '../../core/base/protocol'
 import { type Asking, openAt, openEnough, standIn } from './asking'
@@ -11,10 +8,7 @@ import { enter, note, type Work } from './quorum-state'
 import { membersFrom, type Slot } from './slots'
 import type { Versioning } from './versioning'
 
-/**
- * Repairs as the plan says. `store` while the read must wait: `awaited`, and those that hold what was found are no
- * write quorum by themselves.
- */
+/** Returns `store` if the read must wait, because repair is `awaited` and no write quorum holds the result yet. */
 export function repairStale<V>(
   work: Work<V, unknown>,
   asking: Asking,
@@ -40,8 +34,7 @@ export function repairStale<V>(
     else if (slot.state === 'yes') work.slots[i] = slot
   })
   if (!isWaiting) return 'done'
-  // Those that were heard may be too few to write; then others are asked too, as many as it takes, and at last
-  // stand-ins.
+  // The replicas that answered may not form a write quorum. Add more members, and then stand-ins.
   openEnough(work, asking, moment, 0)
   for (let i = 0; i < heard.length; i++) {
     if (writes.suffices(membersFrom(work.slots, 'open'))) break

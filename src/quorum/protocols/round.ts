@@ -11,7 +11,7 @@ export interface Round {
   readonly lost: readonly string[]
 }
 
-/** A round, perhaps with some that need not be asked. */
+/** Creates a round. Replicas that start in `yes` receive no request. */
 export function roundOf(
   call: number,
   yes: readonly string[] = [],
@@ -21,22 +21,19 @@ export function roundOf(
   return { call, yes, no, lost }
 }
 
-/** The round after another has said yes, has refused, or has failed. */
+/** Records one replica's response. */
 export function counted({ call, yes, no, lost }: Round, from: string, as: 'yes' | 'refused' | 'failed'): Round {
   const without = (names: readonly string[]) => (names.length === 0 ? names : names.filter(each => each !== from))
   if (as === 'yes') return roundOf(call, [...yes, from], without(no), without(lost))
   return roundOf(call, yes, [...without(no), from], as === 'failed' ? [...lost, from] : without(lost))
 }
 
-/** Some members as a set; they are so few that a list is searched faster than a set is made. */
+/** For so few members, searching a list is faster than building a `Set`. */
 export function setOf(ids: readonly string[]): MemberSet {
   return { has: member => ids.includes(member) }
 }
 
-/**
- * How long to wait after a conflict: at most `baseMs`, doubled for each conflict up to 16 times, drawn from the event's
- * random number, so that those who met do not meet again.
- */
+/** Returns an exponential backoff with full jitter. Its limit starts at `baseMs`, and doubles up to 16 times that. */
 export function backOffMs(baseMs: number, conflicts: number, random: number): number {
   const widthMs = baseMs << Math.min(conflicts - 1, 4)
   return Math.floor((random / 4294967296) * widthMs) + 1

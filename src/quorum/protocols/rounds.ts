@@ -1,10 +1,10 @@
 /**
- * The one machine behind registers, CASPaxos and lattice values: it asks all members, counts, and goes on when a quorum
- * has said yes.
+ * The state machine of ABD, CASPaxos and lattice reads. Each round sends one request to all members, and waits for a
+ * quorum.
  *
- * A protocol is a table of pure functions from one of its states to the next (`Rounds`); asks, timers, doubled and late
- * answers, repeats, and the three ends of an operation are here. Left out: whom to leave out, and stand-ins; plain
- * quorums (`quorum-operation.ts`) ask some members at a time.
+ * A protocol is a table of pure functions (`Rounds`). This file handles timers, retries, duplicate and late answers,
+ * and outcomes. Plain quorums query a subset and use stand-ins, so they have their own machine in
+ * `quorum-operation.ts`.
  */
 import type { Step } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
@@ -14,46 +14,45 @@ import type { OperationEffect, OperationEvent } from './operation'
 import { counted, type Round, setOf } from './round'
 
 /**
- * What the machine must know of a protocol's state. The phase is `new` before the first round and `done` after the
- * last.
+ * The part of the state that all protocols share. The phase is `new` before the first round and `done` after the last.
  */
 export interface RoundState {
   readonly phase: string
   readonly round: Round
 }
 
-/** What the machine must know of one run of an operation. */
+/** The options that all protocols share. */
 export interface RoundRun {
   readonly id: OperationId
   readonly system: QuorumSystem
-  /** How long answers are awaited before `again`. */
+  /** The time to wait for answers before calling `again`. */
   readonly attemptMs: number
-  /** How long the operation may take; without it, `again` must come to an end. */
+  /** The time limit of the operation. Without it, `again` must eventually end the operation. */
   readonly deadlineMs?: number
 }
 
-/** What comes next. */
+/** A protocol's next state, and the actions that the machine should take. */
 export interface Turn<State, Value> {
   readonly state: State
-  /** Everyone who has not said yes is asked. */
+  /** Sends the round's request to every member that has not agreed. */
   readonly isAsking?: true
-  /** When `again` comes, if everyone is not asked. */
+  /** The delay before `again`, if nothing is sent. */
   readonly waitMs?: number
-  /** The operation is done, or ends without a value for a reason. */
+  /** Ends the operation, with a value or with the reason for its failure. */
   readonly end?: { readonly value: Value; readonly reason?: undefined } | { readonly reason: string }
   readonly note?: string | undefined
 }
 
 /** A protocol of rounds. */
 export interface Rounds<Run, State, Ask, Answer, Value> {
-  /** What everyone is asked in this round. */
+  /** Returns the request of the current round. */
   readonly ask: (run: Run, state: State) => Ask
-  /** Who must say yes in this round. */
+  /** Returns the quorums that complete the current round. */
   readonly quorums: (run: Run, state: State) => Pick<Quorums, 'suffices' | 'isPossible'>
   readonly begin: (run: Run, state: State) => Turn<State, Value>
-  /** The state with what an answer tells, and with the round in which it is counted. */
+  /** Records a positive answer, which `round` already counts. */
   readonly hear: (run: Run, state: State, round: Round, answer: Answer, from: string) => State
-  /** What comes of an answer that is no yes; undefined of others. */
+  /** Handles a refusal. Returns undefined for a positive answer. */
   readonly refused?: (
     run: Run,
     state: State,
@@ -61,15 +60,14 @@ export interface Rounds<Run, State, Ask, Answer, Value> {
     from: string,
     random: number,
   ) => Turn<State, Value> | undefined
-  /** A quorum has said yes; also after each answer that follows, if that is left to wait for more. */
+  /** Called when a quorum has agreed, and after each further response while the round continues. */
   readonly enough: (run: Run, state: State) => Turn<State, Value>
-  /** Answers were awaited for long enough. */
+  /** Called when the attempt's timer expires. */
   readonly again: (run: Run, state: State) => Turn<State, Value>
-  /** Whether an operation that ends here without a value has certainly had no effect and never will. */
+  /** Returns true if ending now is `failed` and not `unknown`, because the operation can never take effect. */
   readonly isCertain: (run: Run, state: State) => boolean
 }
 
-/** One step of an operation. */
 export function roundStep<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
@@ -79,7 +77,6 @@ export function roundStep<Run extends RoundRun, State extends RoundState, Ask, A
   return turned(rounds, run, state, turnOf(rounds, run, state, event))
 }
 
-/** What comes of an event: the state as it is when it tells nothing. */
 function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
@@ -105,12 +102,12 @@ function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
   const heard = event.kind === 'answer' ? rounds.hear(run, state, next, event.answer, from) : { ...state, round: next }
   const { suffices, isPossible } = rounds.quorums(run, heard)
   if (suffices(setOf(heard.round.yes))) return rounds.enough(run, heard)
-  // Only failures end it: who has refused may have done so for the moment, and the protocol has its own answer to that.
+  // Only failures can rule out a quorum. A refusal may be temporary, and the protocol handles it.
   if (event.kind === 'answer' || isPossible(setOf(heard.round.lost))) return { state: heard }
   return { state: heard, end: { reason: 'Too few replicas can be reached.' }, note: 'quorum impossible' }
 }
 
-/** The step of a turn. */
+/** Turns a transition into effects. */
 function turned<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
@@ -123,7 +120,7 @@ function turned<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
   if (note !== undefined) effects.push({ kind: 'note', note })
   if (end !== undefined) {
     const answers = { got: yes.length, by: yes, refused: no }
-    // Written out where it is frequent: a spread takes as long as the rest of the step.
+    // `ok` is frequent, and a spread there would take as long as the rest of the step.
     const { reason } = end
     effects.push(
       { kind: 'cancel', timer: attemptTimer },

@@ -101,13 +101,11 @@ export async function runOperation<State, Ask, Answer, Value>(
   }
 }
 
-/** An event without its moment. */
+/** An event without its time and random number. */
 type Bare<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
 type Hear<Answer> = (event: Bare<OperationEvent<Answer>>) => void
 
-/**
- * Turns asks and timers into promises, and their results into events. Of two timers under one name the later counts.
- */
+/** Turns requests and timers into promises, and their results into events. Setting a timer again replaces it. */
 function hostOf<State, Ask, Answer, Value>(
   hear: Hear<Answer>,
   { ask, sleep, note }: RunOptions<State, Ask, Answer>,
@@ -139,7 +137,7 @@ function hostOf<State, Ask, Answer, Value>(
   }
 }
 
-/** Things put in and taken out in their order; at most one waits for the next. */
+/** An asynchronous queue with one consumer. */
 function mailbox<Item>() {
   const items: Item[] = []
   let waiting: ((item: Item) => void) | undefined

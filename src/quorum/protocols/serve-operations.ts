@@ -37,25 +37,23 @@ export interface RunningOperation<Ask, Answer, Value> {
 
 type List<Ask, Answer, Value> = readonly RunningOperation<Ask, Answer, Value>[]
 
-/** The operations under way after an event, and what the node does about it. */
+/** The running operations after an event, and the node's effects. */
 export interface RunningStep<Stored, Ask, Answer, Value> {
   readonly running: List<Ask, Answer, Value>
   readonly effects: readonly ServeEffect<Stored, Ask, Answer, Value>[]
 }
 
-/** An operation begins. */
 export function begun<Stored, Ask, Answer, Value>(
   running: List<Ask, Answer, Value>,
   operation: AnyOperation<Ask, Answer, Value>,
   moment: Moment,
 ): RunningStep<Stored, Ask, Answer, Value> {
-  // 52 bits: for two attempts to be mixed up, an equal draw must meet an equal millisecond of a 17-minute cycle.
+  // 52 bits. Two attempts collide only with the same random number in the same millisecond of a 17-minute cycle.
   const attempt = (moment.monotonicMs % 1_048_576) * 4_294_967_296 + moment.random
   const first = { operation, attempt, state: operation.initial }
   return told([...running, first], first, moment, { kind: 'begin' })
 }
 
-/** A replica answers or refuses. */
 export function answered<Stored, Ask, Answer, Value>(
   running: List<Ask, Answer, Value>,
   from: string,
@@ -72,7 +70,7 @@ export function answered<Stored, Ask, Answer, Value>(
   return told(running, to, moment, event)
 }
 
-/** A timer has run out, perhaps one of an attempt that is over. */
+/** The timer may belong to an attempt that has ended. */
 export function timedOut<Stored, Ask, Answer, Value>(
   running: List<Ask, Answer, Value>,
   timer: string,
@@ -84,10 +82,10 @@ export function timedOut<Stored, Ask, Answer, Value>(
   return told(running, to, moment, { kind: 'timer', timer: timer.slice(space + 1) })
 }
 
-/** What happened, without the moment. */
+/** An event without its time and random number. */
 type Heard<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
 
-/** Lets an operation hear something and passes on what it asks for. */
+/** Runs one step of an operation, and translates its effects into those of the node. */
 function told<Stored, Ask, Answer, Value>(
   running: List<Ask, Answer, Value>,
   { operation, attempt, isRetry, state }: RunningOperation<Ask, Answer, Value>,

@@ -18,7 +18,7 @@ export interface HeldAnswer<Ask, Answer> {
   readonly message: ServeMessage<Ask, Answer>
 }
 
-/** The replica after an event, and what the node does about it. */
+/** The replica after an event, and the node's effects. */
 export interface HeldStep<Stored, Ask, Answer, Value> {
   readonly held: ServedReplica<Stored, Ask, Answer>
   readonly effects: readonly ServeEffect<Stored, Ask, Answer, Value>[]
@@ -31,7 +31,6 @@ interface Asked<Ask, Answer> {
   readonly answersMax: number
 }
 
-/** A replica is asked. */
 export function asked<Stored, Ask, Answer, Value>(
   replica: ReplicaFunction<Stored, Ask, Answer>,
   held: ServedReplica<Stored, Ask, Answer>,
@@ -51,12 +50,12 @@ export function asked<Stored, Ask, Answer, Value>(
     return { held: { stored: state, token: token + 1, answers: next }, effects: [persist] }
   }
   if (answers.length === 0) return { held, effects: [{ kind: 'send', to: from, message }] }
-  // It may tell of what an earlier ask has stored and a crash would take back.
+  // The answer may reveal an earlier write that a crash could still undo.
   const note = { kind: 'note', note: 'answer waits for another write' } as const
   return { held: { stored, token, answers: [...answers, { token, to: from, message }] }, effects: [note] }
 }
 
-/** A write is on disk, and all before it. */
+/** Sends the answers whose writes are now on disk. */
 export function released<Stored, Ask, Answer, Value>(
   { stored, token, answers }: ServedReplica<Stored, Ask, Answer>,
   persisted: number,

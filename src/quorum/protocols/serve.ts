@@ -118,7 +118,7 @@ export function serve<Stored, Request, Ask, Answer, Value>({
             })
           }
           if (running.length >= operationsMax) {
-            // The request may be a retry of one that another node began, so nobody here can say that it failed.
+            // Another node may have begun this request, so it cannot be reported as `failed`.
             const reason = `${operationsMax} operations are already running. Retry later or on another node.`
             const outcome = unknown(event.operation, reason)
             return { state, effects: [{ kind: 'reply', operation: event.operation, outcome }] }

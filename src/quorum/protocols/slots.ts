@@ -15,7 +15,7 @@ export interface Slot<Found> {
   readonly found: Found | undefined
 }
 
-/** One maker for all slots, so that they share a shape. */
+/** Creates all slots, so that they share one hidden class. */
 export function slotOf<Found>(
   member: string,
   at: string,
@@ -26,19 +26,16 @@ export function slotOf<Found>(
   return { member, at, call, state, found }
 }
 
-/** The slot in another state. */
 export function slotAs<Found>(slot: Slot<Found>, state: Slot<Found>['state'], found = slot.found): Slot<Found> {
   return slotOf(slot.member, slot.at, slot.call, state, found)
 }
 
-/** How far a slot has come on its way to a yes: 3 said yes, 2 is asked, 1 may still be asked, 0 is out. */
+/** Ranks the states from failed (0) to agreed (3). */
 function progress(state: Slot<unknown>['state']): number {
   return state === 'yes' ? 3 : state === 'open' ? 2 : state === 'idle' ? 1 : 0
 }
 
-/**
- * The members that have come so far, as a set that is looked up in place: `yes`, `open` or yes, `idle` or one of these.
- */
+/** Returns a live view of the members whose state ranks at least as high as `least`. */
 export function membersFrom(slots: readonly Slot<unknown>[], least: 'yes' | 'open' | 'idle'): MemberSet {
   const far = progress(least)
   return {
@@ -49,7 +46,7 @@ export function membersFrom(slots: readonly Slot<unknown>[], least: 'yes' | 'ope
   }
 }
 
-/** How many members were asked and have not failed. */
+/** Counts the members that were queried and have not failed. */
 export function countStanding(slots: readonly Slot<unknown>[]): number {
   let count = 0
   for (const { state } of slots) if (progress(state) >= 2) count++

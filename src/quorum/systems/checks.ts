@@ -1,7 +1,4 @@
-/**
- * The checks of numbers that a caller gives, so that every message of this folder says the range, what came and what it
- * is of.
- */
+/** Argument checks whose messages name the argument, the valid range and the value received. */
 import { invariant, show } from '../../core/base/error'
 
 /** Throws `argument` unless the value is a finite number in the range. */
@@ -20,7 +17,7 @@ export function checkWhole(what: string, value: number, from: number, to: number
   return value
 }
 
-/** The text of a value that should have been one of a few words or shapes. */
+/** Throws `argument` unless `fact` is true. */
 export function checkThat(fact: boolean, expected: string, value: unknown): asserts fact {
   invariant(fact, 'argument', () => `${expected}, got ${show(value)}.`)
 }

@@ -1,14 +1,13 @@
 /**
- * A quorum system with an epoch, and the rules by which one follows another.
+ * Quorum systems with epochs (version numbers), and the rules for changing members.
  *
- * N is what is configured, never what is reachable, and two systems in a row need not meet: so a change goes through a
- * joint epoch, in which reads and writes need quorums of both. Each ask and each answer names its epoch. Left out: who
- * decides on a configuration (one process, or a register that CASPaxos keeps), and how replicas hear of it.
+ * N counts the configured members, reachable or not. Quorums of consecutive systems need not overlap, so a change
+ * passes through a joint epoch that needs quorums of both. Each request and answer names its epoch. The caller chooses
+ * configurations, in one process or with CASPaxos, and distributes them.
  *
  * Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), section 6, and
  * Lynch, Shvartsman, "RAMBO: A Reconfigurable Atomic Memory Service for Dynamic Networks" (DISC 2002), for registers.
- * We differ: there is no log; what carries state over is a transfer, and a configuration is left only when the next one
- * holds everything.
+ * We differ: there is no log, so a joint epoch ends only after a state transfer to the next system.
  */
 import { invariant, show } from '../../core/base/error'
 import { checkWhole } from './checks'

@@ -88,7 +88,7 @@ export function majorities(members: readonly string[], options: MajorityOptions 
  * ```
  */
 export function counts(members: readonly string[], { read, write }: ReadWrite): QuorumSystem {
-  // A copy: whoever keeps a list of the reachable must not change N by it.
+  // Copied, so that N stays fixed if the caller changes the array.
   const of = [...members]
   return systemOf({ needed: read, of }, { needed: write, of })
 }

@@ -1,21 +1,19 @@
 /**
- * A rule decided member by member: what is left of it when one is known to answer or not. On it rest the exact
- * questions about quorums: how likely, how few, which, and whether two can miss each other.
+ * Expands a quorum rule member by member, as an implicit binary decision diagram. Availability, minimal quorums and
+ * overlap are computed exactly from it.
  *
- * What is left is kept as small as can be, so that many ways lead to the same rest, and each rest is worked out once:
- * counts and hierarchies of n members have O(n²) rests, weights as many as they have sums. That is a decision diagram
- * which is never stored. Left out: a search for the best order of the members; they are taken as the rule names them.
+ * Deciding whether one member answers leaves a residual rule. Residuals are simplified and memoized: counts and
+ * hierarchies of n members have O(n²), and weights have one per sum. Members are taken in the order of the rule.
  *
  * Source: Bryant, "Graph-Based Algorithms for Boolean Function Manipulation" (IEEE Transactions on Computers, 1986). We
- * differ in knowing rests by the text of their rule, which may tell apart two that mean the same, and never takes two
- * for one.
+ * compare residuals by their JSON, which may miss equivalent ones but never confuses different ones.
  */
 import { type QuorumRule, type QuorumThreshold, votesOf } from './quorums'
 
-/** A rule, or whether it is fulfilled for good. */
+/** The remainder of a rule, or its final result. */
 export type Rest = QuorumRule | boolean
 
-/** What is left of a rule when this member answers, or never does. The same reference when it has no say. */
+/** Returns the residual after a member answers or fails, or the same reference if the rule does not name the member. */
 export function decided(rule: Rest, member: string, answers: boolean): Rest {
   if (typeof rule === 'boolean') return rule
   if (typeof rule === 'string') return rule === member ? answers : rule
@@ -28,7 +26,6 @@ export function nextMember(rule: QuorumRule): string {
   return typeof rule === 'string' ? rule : nextMember(rule.of[0] as QuorumRule)
 }
 
-/** A rule as text; equal text, equal rule. */
 export function restKey(rule: Rest): string {
   return JSON.stringify(rule)
 }
@@ -52,10 +49,7 @@ function simplified(rule: QuorumThreshold, parts: readonly Rest[]): Rest {
   return of.length === 1 ? (of[0] as QuorumRule) : { needed, of, votes: votes.map(vote => Math.min(vote, needed)) }
 }
 
-/**
- * A value of the rule, worked out from its ends: `ends(true)` where it is fulfilled, `ends(false)` where it cannot be
- * any more, and `meet` where it turns on a member. Each rest once.
- */
+/** Folds the diagram with memoization. `ends` evaluates a leaf, and `meet` combines the two branches of a member. */
 export function foldRule<Value>(
   rule: QuorumRule,
   ends: (isFulfilled: boolean) => Value,

@@ -33,7 +33,7 @@ export function grid(rows: readonly (readonly string[])[]): QuorumSystem {
   return systemOf(oneOfEach, all([any(rows.map(all)), oneOfEach]))
 }
 
-/** Refuses a member that stands in two groups: it would count twice. */
+/** Throws if a member is in two groups, where it would count twice. */
 export function checkApart(groups: readonly (readonly string[])[]): void {
   const seen = new Set<string>()
   for (const member of groups.flat()) {

@@ -1,6 +1,4 @@
-/**
- * Whether every read quorum meets every write quorum, exactly, with two that miss each other when they do not.
- */
+/** Lists minimal quorums, and checks exactly whether every read quorum overlaps every write quorum. */
 import { invariant } from '../../core/base/error'
 import { decided, nextMember, type Rest, restKey } from './diagram'
 import { withoutSpare } from './minimal'
@@ -69,7 +67,7 @@ export function flexible({ reads, writes }: { readonly reads: Quorums; readonly 
   return pairOf(reads, writes)
 }
 
-/** Two sets without a common member, which fulfil both. `hopeless` holds what was tried in vain. */
+/** Searches for disjoint sets that satisfy the two rules. `hopeless` memoizes the failed searches. */
 function apart(read: Rest, write: Rest, hopeless: Set<string>): readonly [string[], string[]] | undefined {
   if (read === false || write === false) return undefined
   if (read === true && write === true) return [[], []]

@@ -21,8 +21,7 @@ export function joint(a: QuorumSystem, b: QuorumSystem): QuorumSystem {
   return systemOf(bothRules(a.reads.rule, b.reads.rule), bothRules(a.writes.rule, b.writes.rule))
 }
 
-/** The rule that is fulfilled where both are. */
 export function bothRules(a: QuorumRule, b: QuorumRule): QuorumRule {
-  // The same member twice would be refused as a vote for two.
+  // A threshold must not name a member twice.
   return a === b ? a : { needed: 2, of: [a, b] }
 }

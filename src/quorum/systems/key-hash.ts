@@ -1,11 +1,10 @@
 /**
- * Hashes of texts, and of pairs of them, by 32-bit integer arithmetic, so that every engine and every language finds
- * the same.
+ * Hashes strings with 32-bit integer arithmetic, so that all engines and languages get the same result.
  *
- * Left out: secrets. Whoever chooses keys can choose them so that they fall on the same members.
+ * The hash has no secret. An attacker who chooses keys can put them all on the same members.
  *
- * Source: MurmurHash3 (Austin Appleby, 2011, public domain), its mixing and its constants. We differ in what it reads:
- * one UTF-16 code unit in each step instead of four bytes, so that nothing is encoded; and two seeds give 64 bits.
+ * Source: the mixing and constants of MurmurHash3 (Austin Appleby, 2011, public domain). We read one UTF-16 code unit
+ * per step, which avoids encoding, and use two seeds for 64 bits.
  */
 
 /** 64 bits, in two 32-bit integers. */
@@ -16,7 +15,7 @@ export function keyHash(text: string): KeyHash {
   return [hashOf(text, 0x243f6a88), hashOf(text, 0x13198a2e)]
 }
 
-/** A whole number from 0 to 2^32 - 1 that depends on every bit of both hashes, differently on each side. */
+/** Combines two hashes asymmetrically into an unsigned 32-bit integer that depends on all their bits. */
 export function pairHash([keyHigh, keyLow]: KeyHash, [high, low]: KeyHash): number {
   return mixed(mixed(mixed(keyHigh ^ high) + keyLow) ^ low) >>> 0
 }
@@ -31,7 +30,7 @@ function hashOf(text: string, seed: number): number {
   return mixed(hash ^ text.length)
 }
 
-/** Each bit of the input turns each bit of the output with a chance of about a half; no two inputs give the same. */
+/** The finalizer of MurmurHash3: a bijection in which each input bit flips about half of the output bits. */
 function mixed(bits: number): number {
   const first = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35)

@@ -1,13 +1,12 @@
 /**
- * Which guarantee reads and writes by quorum give: computed from the quorums, the versions and the repair, never
- * declared.
+ * Computes the consistency level of a quorum setup from its quorums, versioning and read repair.
  *
- * That reads meet writes is sold as strong consistency and is not: it is the first of three steps. Left out: what time
- * brings. A level is what holds always; how fresh a stale read is likely to be is a question of probability.
+ * R + W > N is only the first of three steps to linearizability. A level always holds. For the probability of a fresh
+ * read, see `estimates/staleness.ts`.
  *
  * Sources: Lamport, "On Interprocess Communication" (Distributed Computing, 1986) for regular; Attiya, Bar-Noy, Dolev,
- * "Sharing Memory Robustly in Message-Passing Systems" (JACM, 1995) for the way to linearizable; Skrzypczak, Schintke,
- * Schütt, "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019) for joins.
+ * "Sharing Memory Robustly in Message-Passing Systems" (JACM, 1995) for linearizable; Skrzypczak, Schintke, Schütt,
+ * "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019) for joins.
  */
 import { disjointQuorums, intersects } from './intersection'
 import { bothRules } from './joint'
@@ -100,7 +99,7 @@ export function levelOf({ system, versioning, repair, counting = 'strict' }: Lev
     return { level: 'stale', because, missing: 'Use larger quorums, so that reads and writes overlap.' }
   }
   const meet = 'Every read overlaps every acknowledged write.'
-  // What one replica holds, a read of everyone sees, and nobody forgets: nothing is left to repair.
+  // A read of all replicas sees everything that an earlier read saw, so it needs no repair.
   const isAll = asksEveryone(reads, writes)
   if ((repair === 'none' || repair === 'background') && !isAll) {
     const missing = 'A read can miss a value that an earlier read returned. Use repair `awaited`.'
@@ -110,7 +109,7 @@ export function levelOf({ system, versioning, repair, counting = 'strict' }: Lev
   return orderedLevel(versioning, repair === 'until equal', intersects(system), because)
 }
 
-/** The level when no read goes back behind another. */
+/** Returns the level of a setup whose reads are at least monotonic. */
 function orderedLevel(
   versioning: LevelOptions['versioning'],
   isUntilEqual: boolean,
@@ -132,7 +131,7 @@ function orderedLevel(
   return { level: 'monotonic', because, missing }
 }
 
-/** Whether no read suffices without each single member. */
+/** Returns true if a read needs every member. */
 function asksEveryone(reads: Quorums, writes: Quorums): boolean {
   return [...reads.members, ...writes.members].every(member => !reads.isPossible(new Set([member])))
 }

@@ -1,6 +1,4 @@
-/**
- * Minimal quorums: those that no member can be taken from. They are what a quorum system is in the literature.
- */
+/** Minimal quorums, from which no member can be removed. */
 import { decided, nextMember, type Rest } from './diagram'
 import type { Quorums } from './quorums'
 
@@ -22,7 +20,7 @@ export function* minimalQuorums(quorums: Quorums): IterableIterator<readonly str
   }
 }
 
-/** A minimal quorum of some members that suffice. O(members · rule). */
+/** Reduces a quorum to a minimal one. O(members · rule). */
 export function withoutSpare(quorums: Quorums, members: readonly string[]): readonly string[] {
   const left = new Set(members)
   for (const member of members) {
@@ -32,7 +30,7 @@ export function withoutSpare(quorums: Quorums, members: readonly string[]): read
   return [...left]
 }
 
-/** Each way to fulfil a rule, all minimal ones among them. */
+/** Yields sets that satisfy a rule, including all minimal ones. */
 function* sufficing(rest: Rest, chosen: readonly string[]): IterableIterator<readonly string[]> {
   if (rest === true) yield chosen
   else if (rest !== false) {

@@ -1,10 +1,9 @@
 /**
- * Which members hold a key: weighted rendezvous hashing, spread over zones.
+ * Assigns keys to members by weighted rendezvous hashing, spread over zones.
  *
- * Every member draws a number for the key from a hash of both, and the best draws win; so whoever knows the members
- * knows the answer, without a table and without a server. When a member comes, goes or changes weight, only copies to
- * or from that member move. Left out: a cache, which a caller keeps by key as long as the placement is the same
- * reference.
+ * Each member's score is a hash of its id and the key, and the best scores win. So a lookup needs only the list of
+ * members. When a member joins, leaves or changes weight, only copies to or from that member move. Callers may cache
+ * results for as long as they use the same placement.
  */
 import { ln } from '../../core/base/math'
 import { checkNumber, checkThat, checkWhole } from './checks'
@@ -146,13 +145,13 @@ function* numbered(count: number): Generator<string> {
   for (let i = 0; i < count; i++) yield String(i)
 }
 
-/** A member and its draw for a key; the least cost is preferred. */
+/** A member's score for a key. The lowest cost wins. */
 interface Drawn {
   readonly member: PlacedMember
   readonly cost: number
 }
 
-/** Members by how often their zone came before, then by their draws. */
+/** Orders members by their rank within their zone, and then by cost. */
 function firstMembers(placement: Placement, key: string, count: number): string[] {
   const ids: string[] = []
   let left: readonly Drawn[] = drawn(placement, keyHash(key))
@@ -166,14 +165,14 @@ function firstMembers(placement: Placement, key: string, count: number): string[
 
 function drawn({ members, isEven }: Placement, key: KeyHash): Drawn[] {
   return members.map(member => {
-    // From (0, 1) and exact. At 32 bits the logarithm tells any two draws apart, so even and uneven weights agree on
-    // the order.
+    // An exact number in (0, 1). At 32 bits, different draws have different logarithms, so both formulas agree on the
+    // order.
     const draw = (pairHash(key, member.hash) + 0.5) / 4294967296
     return { member, cost: isEven ? -draw : -ln(draw) / member.weight }
   })
 }
 
-/** The best of each zone, and the others. */
+/** Separates the best member of each zone from the rest. */
 function headsOfZones(drawn: readonly Drawn[]): readonly [heads: readonly Drawn[], rest: readonly Drawn[]] {
   const best = new Map<string, Drawn>()
   for (const each of drawn) {
@@ -187,7 +186,7 @@ function headsOfZones(drawn: readonly Drawn[]): readonly [heads: readonly Drawn[
   return [drawn.filter(isHead), drawn.filter(each => !isHead(each))]
 }
 
-/** The least, ascending. Few of many are picked in one pass, without sorting the others. */
+/** Returns the `count` cheapest members in order. A small count takes one pass instead of a sort. */
 function leastOf(drawn: readonly Drawn[], count: number): readonly Drawn[] {
   if (count > 8) return drawn.slice().sort(byCost).slice(0, count)
   const least: Drawn[] = []

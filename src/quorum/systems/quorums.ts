@@ -1,9 +1,8 @@
 /**
- * Which sets of members suffice: quorums as data, and the predicate that an operation asks after each answer.
+ * Quorum rules as data, and the predicate that an operation checks after each answer.
  *
- * Counts, weighted votes, grids, hierarchies and joint quorums are all built from one thing, a threshold whose parts
- * are members or thresholds again. So one small interpreter serves all of them, a rule can be stored with its epoch as
- * JSON, and what a system is worth is computed exactly. Left out: whom to ask, and in which order.
+ * Counts, weighted votes, grids, hierarchies and joint quorums are all nested thresholds. So one interpreter serves
+ * them all, and a rule can be stored as JSON and analyzed exactly.
  */
 import { invariant, show } from '../../core/base/error'
 import { checkThat } from './checks'
@@ -87,17 +86,14 @@ export function quorumsOf(rule: QuorumRule): Quorums {
   }
 }
 
-/** The system of these reads and writes. */
 export function systemOf(reads: QuorumRule, writes: QuorumRule): QuorumSystem {
   return pairOf(quorumsOf(reads), quorumsOf(writes))
 }
 
-/** The same of quorums that were made before. */
 export function pairOf(reads: Quorums, writes: Quorums): QuorumSystem {
   return { members: [...new Set([...reads.members, ...writes.members])], reads, writes }
 }
 
-/** How many votes a part has. */
 export function votesOf({ votes }: QuorumThreshold, part: number): number {
   return votes === undefined ? 1 : (votes[part] as number)
 }
