@@ -1,6 +1,6 @@
 /**
- * Learns later epochs from peers, looks after joint ones, and refuses removed members. A store loads it when the
- * members change.
+ * Adopts later epochs (versions of the member list), resumes unfinished changes of members, and rejects removed
+ * members. A store loads this code when the members change.
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
@@ -15,7 +15,7 @@ import { askFor, type Epochs } from './part'
 
 export const epochs: Epochs = { receiveLater, look, refusesRemoved }
 
-/** Takes over later members: persisted before anything is answered in their epoch. */
+/** Adopts a later member list. It is saved before any answer of its epoch is sent. */
 export function adopt(context: StepContext, members: Members, from: string = context.self): boolean {
   if (members.epoch <= context.members.epoch) return false
   context.members = members
@@ -45,9 +45,10 @@ function receiveLater(
 }
 
 /**
- * Whether a peer is believed who the later members are, where changes are filtered: a member, one that this store was
- * opened with, and one that may change them. The last two bring a member up to date that has missed so many changes
- * that it knows nobody any more. Who has no vote takes the word of anybody, unless it can ask a member.
+ * Returns true if a peer is trusted to report a later member list.
+ *
+ * With a change filter, it must be a member, one of the members passed to `open`, or allowed to change the members. The
+ * last two can update a member whose whole list is outdated. A client trusts any peer while no member is connected.
  */
 function isBelieved(
   { self, members, eventual, voting }: StepContext,
@@ -61,20 +62,20 @@ function isBelieved(
   return !voters.includes(self) && !voters.some(name => eventual.sync.peers.has(name))
 }
 
-/** Asks a random peer for later epochs, and continues a joint one. */
+/** Polls a random peer for later epochs, and resumes an unfinished change of members. */
 function look(context: StepContext): void {
   const voters = votersOf(context.members)
   const others = [...peersOf(context, 'eventual').keys(), ...voters].filter(name => name !== context.self)
   const peer = others[context.moment.random % Math.max(1, others.length)]
   if (peer !== undefined) askFor(context, peer)
-  // The member that began a joint epoch may be gone.
+  // The member that began the change may have crashed.
   if (context.members.next !== undefined && voters.includes(context.self))
     partFor(context, 'strong')?.timer?.(context, ['strong', 'move'])
 }
 
 /**
- * Whether nothing is heard of what a removed one says. It is told so, but for what it tells of members: two that are
- * removed would tell each other without end.
+ * Returns true if a removed member's message is dropped. The sender receives the current member list, unless it sent a
+ * list itself: two removed members would answer each other forever.
  */
 function refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
   const told = message as MembersMessage

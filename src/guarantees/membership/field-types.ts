@@ -9,13 +9,13 @@ import type { AnyCrdt } from '../../types/contract'
 import type { Layout } from '../../types/layout'
 import { layoutOf, outlineOf, outlineText } from '../../types/layout'
 
-/** A field under the name that its data has. */
+/** A field with the name under which its data is stored. */
 export interface TypedField {
   readonly name: string
   readonly type: AnyCrdt
 }
 
-/** The outline of a plain value. */
+/** The type signature (`outlineOf`) of a register. */
 export const registerOutline = 'register1'
 
 /** Returns true if a type holds records, so that its bytes differ between compatible schemas. */
@@ -23,7 +23,7 @@ export function hasRecords(type: AnyCrdt): boolean {
   return layoutOf(type)[1] !== undefined
 }
 
-/** Returns the message for a field whose type differs from its data. `found` says how. */
+/** Returns the error message for a field whose type differs from its data. `found` describes the data. */
 export function typeConflict({ name, type }: TypedField, found: string): string {
   return `Schema: ${show(name)} is declared as ${outlineText(outlineOf(type))}, but ${found}. Use the schema that wrote it, or give the changed field a new name.`
 }

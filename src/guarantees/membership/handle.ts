@@ -36,7 +36,7 @@ export async function changeMembers(
   })
 }
 
-/** Strong data would wait for a new member that is not connected, perhaps for ever if its name is misspelt. */
+/** Strong fields would wait for a new member that is not connected, and forever if its name is misspelled. */
 function whoIsAway(context: StoreContext, added: readonly string[]): string | undefined {
   const { name: self, peers } = context.currentNode()
   const { members, removed } = context.state().members
@@ -64,7 +64,7 @@ function membersIn(records: StorageSession['records']): readonly string[] | unde
   try {
     return bytes && votersOf(decodeMembers(bytes))
   } catch {
-    // Damaged: the node says so.
+    // The node reports the damaged record when it starts.
     return undefined
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Runs operations on the members, for every part that asks them: admission, attempts, asks, timers, late answers and
- * new epochs.
+ * Runs the operations of strong and quorum fields in a node: admission, timers, late answers and changes of members.
  *
- * Left out: counting, retries and hedging, which the operation itself does (`quorum/protocols/operation.ts`).
+ * Members are the stores that vote, and an epoch is a version of their list. Counting and retries belong to the
+ * operation itself (`quorum/protocols/operation.ts`).
  */
 
 import { show } from '../../core/base/error'
@@ -23,13 +23,13 @@ import { runEffects } from '../../quorum/protocols/operation'
 /** A running operation. */
 export interface Run {
   readonly id: OperationId
-  /** Tells the runs of one operation apart, also across restarts. */
+  /** Distinguishes the runs of one operation, even across restarts. */
   readonly attempt: number
-  /** The epoch in which it asks. */
+  /** The epoch of its requests. */
   readonly epoch: number
 }
 
-/** What a part does with the effects of one step of its operation. */
+/** Handles the effects of one step of an operation. */
 export interface RunHost<Ask, Value> {
   readonly part: string
   /** Replaces the length of a timer that the operation sets. */
@@ -40,10 +40,10 @@ export interface RunHost<Ask, Value> {
 
 export type RunTimer = readonly [part: string, kind: 'run', attempt: number, name: string]
 
-/** How many operations of a part may run or wait, unless its options say otherwise. */
+/** The default limit of running and waiting operations, for each guarantee. */
 export const operationsMaxDefault = 1000
 
-/** Returns why the node cannot start another operation besides `count` others; undefined if it can. */
+/** Returns why a node with `count` operations cannot start another, or undefined if it can. */
 export function admissionProblem(context: StepContext, count: number, operationsMax: number): string | undefined {
   if (context.isRemoved) return removed
   if (votersOf(context.members).length === 0) return noMembers(context.self)
@@ -57,7 +57,6 @@ export function newAttempt({ moment }: StepContext, count: number): number {
   return moment.random * 1_048_576 + (count % 1_048_576)
 }
 
-/** Carries out the effects of a run. */
 export function carryOutRun<Ask, Value>(
   context: StepContext,
   { id: operation, attempt }: Run,
@@ -78,7 +77,7 @@ export function withRun<R extends Run>(running: readonly R[], next: R): readonly
   return running.map(each => (each.attempt === next.attempt ? next : each))
 }
 
-/** The run that an answer is for; undefined if it is over. */
+/** Returns the run that an answer belongs to, or undefined if it has ended. */
 export function answeredRun<R extends Run>(
   context: StepContext,
   running: readonly R[],
@@ -105,7 +104,7 @@ export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcom
   return unknown(id, reason, answers)
 }
 
-/** An id for an operation of the node itself, which has a writer of its own. */
+/** Returns an id for an operation that the node starts by itself. */
 export function ownId(context: StepContext): OperationId {
   const runs = context.voting.runs + 1
   context.voting = votingWith(context.voting, { runs })
@@ -125,7 +124,7 @@ export function isHiddenRequest(
   return true
 }
 
-/** Refuses an ask for a register that a peer does not get. */
+/** Denies a peer's request and returns true if the peer may read none of the register's fields. */
 export function isHiddenAsk(
   context: StepContext,
   groups: Groups,
@@ -141,8 +140,8 @@ export function isHiddenAsk(
 const namesIn = (groups: Groups, key: string): string => fieldsIn(groups, key).join(', ')
 
 /**
- * Whether an ask names another epoch. Who is behind learns of the members here and asks again; an answer of another
- * epoch never counts.
+ * Returns true if a request is from another epoch, and so must not be answered. The outdated node then receives the
+ * later member list, and the sender retries.
  */
 export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
   const { members } = context
@@ -152,7 +151,7 @@ export function isOfOtherEpoch(context: StepContext, from: string, epoch: number
   return true
 }
 
-/** Keeps an ask for later while this member checks whether it lost data. Returns false if it can be answered now. */
+/** Holds a request back while this member checks whether it lost data. Returns false if it can be answered now. */
 export function isDeferred(context: StepContext, from: string, message: NodeMessage): boolean {
   const { deferred } = context.voting
   if (deferred !== undefined && deferred.length < operationsMaxDefault)
@@ -164,7 +163,7 @@ export function isDeferred(context: StepContext, from: string, message: NodeMess
  * Returns true if this member has lost data, and its answer could hide an acknowledged write from a quorum of this
  * size.
  *
- * It cannot if the quorum needs all members and the others have their data. Only so can one of two members catch up.
+ * It cannot if the quorum needs all members and only this one has lost data. That lets one of two members catch up.
  */
 export function abstains({ self, voting: { lost }, members: { members } }: StepContext, size: number): boolean {
   if (!lost.has(self) || !members.includes(self)) return false
@@ -178,26 +177,25 @@ export function dropDamaged(context: StepContext, prefix: string, keys: readonly
   return keys.filter(key => !damaged.includes(key))
 }
 
-/** Why nothing more comes of what is asked of a node that was removed. */
+/** The reason why the operations of a removed member end. */
 export const removed = 'This store is no longer a member. Open it with a new replica name.'
 
-/** Why nothing can be agreed on, and what to open the store with. */
 const noMembers = (self: string): string =>
   `No members are known. Open the store with members: [${JSON.stringify(self)}] if it is the only member, or with the names of all members.`
 
-/** Why a change was not made: which data, which member, and its reason. Not longer than a message may carry. */
+/** Returns the reason for a rejected change, cut to the length that a message allows. */
 export function rejectedBy(self: string, data: readonly string[], why: string): string {
   const what = data.length === 0 ? 'the members' : data.map(name => show(name)).join(', ')
   return `${show(self)} rejected a change of ${what}. ${why}`.slice(0, 1000)
 }
 
-/** Tells a peer that what it asked for is not done, and why. Programs that do not know that message hear a refusal. */
+/** Denies a peer's request. Earlier releases do not know `denied`, so a `refusal` follows. */
 export function deny(context: StepContext, peer: string, to: 'strong' | 'quorum', name: AskName, reason: string): void {
   send<DeniedMessage>(context, peer, { to, kind: 'denied', name, reason })
   send<Pick<DeniedMessage, 'to' | 'name'> & { kind: 'refusal' }>(context, peer, { to, kind: 'refusal', name })
 }
 
-/** What was ended since this node was removed says so. */
+/** Replaces the reason of a failure if this node was removed from the members. */
 export function ofRemoved<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
   return isRemoved && outcome.kind !== 'ok' ? { ...outcome, reason: removed } : outcome
 }

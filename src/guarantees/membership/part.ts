@@ -1,8 +1,7 @@
 /**
- * The part that knows the members: it compares epochs with its peers, and passes on later ones. `epochs.ts` has the
- * rare steps.
+ * Keeps the member list up to date, by comparing its version (the epoch) with peers and spreading later ones.
  *
- * Left out: changing them, which is an operation on strong data (`guarantees/strong/reconfigure.ts`).
+ * `epochs.ts` has the rarely needed steps. Changing the members is a strong operation (`strong/reconfigure.ts`).
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
@@ -20,17 +19,16 @@ export interface Epochs {
   refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean
 }
 
-/** How often a node asks another whether it knows of a later epoch, and looks after a change that nobody has ended. */
+/** The interval for polling peers for a later epoch, and for resuming an unfinished change of members. */
 const lookMs = 2000
 
-/** Makes the part. `isReliable`: see `SyncOptions`. `epochs` throws while its code is not loaded. */
+/** `isReliable` is that of `SyncOptions`. `epochs` throws until its code is loaded. */
 export function membershipPart(
   isReliable: boolean,
   changeFilter: ChangeFilter | undefined,
   epochs: () => Epochs,
 ): Part<unknown, MembersMessage, MembersRequest> {
-  // On reliable connections, peers report later epochs when they connect and when they learn of one. So only a joint
-  // epoch needs a timer.
+  // On reliable connections, peers push later epochs. So only an unfinished change of members needs a timer.
   const keepLooking = (context: StepContext): void => {
     if (!isReliable || context.members.next !== undefined) setTimer(context, ['members'], lookMs)
   }
@@ -53,10 +51,10 @@ export function membershipPart(
       keepLooking(context)
     },
     connected(context, { peer, role }) {
-      // Answers from an earlier connection may show what the peer cannot read any more.
+      // Answers queued for an earlier connection may contain fields that the peer may no longer read.
       if (hiddenFor(context, peer).length > 0)
         context.voting = votingWith(context.voting, { held: context.voting.held.filter(({ to }) => to !== peer) })
-      // One question brings both up to date, and a client asks first.
+      // One exchange updates both peers, and a client starts it.
       if (role !== 'client' || !isReliable) askFor(context, peer)
     },
     followUp(context) {
@@ -74,7 +72,7 @@ export function membershipPart(
   }
 }
 
-/** Asks a node for the members that it knows, if they are later ones. */
+/** Requests a peer's member list, if that is later than ours. */
 export function askFor(context: StepContext, peer: string): void {
   send(context, peer, { to: 'members', epoch: context.members.epoch })
 }

@@ -1,8 +1,8 @@
 /**
  * Measures how long peers take to answer, and derives every timeout of strong and quorum operations from that.
  *
- * A sample runs from an ask to its first answer, so it includes the peer's disk. An answer counts even if its attempt
- * is over. The handshake of a connection is the first sample.
+ * A sample runs from a request to its first answer, so it includes the peer's disk. Late answers count too. The
+ * handshake of a connection is the first sample.
  */
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -25,13 +25,13 @@ type Node = Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>
 /** The usual time is the median of this many answers. */
 const samplesMax = 5
 const sampleMsMax = 60_000
-/** Of the asks that are under way, this many are timed. */
+/** The number of outstanding requests that are timed, per peer. */
 const asksMax = 16
 /** The shortest wait for an answer. */
 const answerMsMin = 200
 /** Retries slow down to this pause, unless the peers are slower. */
 const retryMsMax = 2000
-/** How long an operation without a deadline waits for an answer, at least: from connected peers, and from others. */
+/** The minimum time that an operation without a deadline waits for connected peers, and for disconnected ones. */
 const connectedSilenceMs = 10_000
 const absentSilenceMs = 2400
 
@@ -68,7 +68,7 @@ export function recordDisconnected(context: StepContext, peer: string): void {
   if (!votersOf(context.members).includes(peer)) forget(context, peer)
 }
 
-/** Records that an ask is sent now, perhaps again. */
+/** Records that a request is sent or resent now. */
 export function recordAsk(context: StepContext, peer: string, { attempt, call }: AskName): void {
   const nowMs = context.moment.monotonicMs
   const { samplesMs, asks: before } = timingOf(context, peer)
@@ -79,13 +79,12 @@ export function recordAsk(context: StepContext, peer: string, { attempt, call }:
     if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
     asks.push({ attempt, call, sentMs: nowMs, mostMs: 2 * answerWaitMs(context, [peer]) })
   }
-  // A connection loses nothing, so the answer belongs to the first copy. Elsewhere it may belong to either (Karn's
-  // rule).
+  // On a reliable connection the answer belongs to the first copy. Otherwise it is ambiguous (Karn's rule).
   else if (!isReached(context, peer)) asks[at] = { attempt, call, sentMs: undefined, mostMs: 0 }
   setTiming(context, peer, { samplesMs, asks })
 }
 
-/** Records any answer to an ask. Earlier asks without an answer are no longer timed. */
+/** Records an answer of any kind. Earlier unanswered requests are no longer timed. */
 export function recordAnswer(context: StepContext, peer: string, { attempt, call }: AskName): void {
   const { samplesMs, asks } = timingOf(context, peer)
   const asked = asks.find(ask => ask.attempt === attempt && ask.call === call)
@@ -119,8 +118,7 @@ export function majorityTripMs(node: Node): number {
 }
 
 /**
- * Returns how long to wait for an answer from these peers before asking again: twice the usual or the last time of the
- * slowest.
+ * Returns the retry timeout for these peers: twice the median or latest round trip of the slowest.
  *
  * @param misses how often in a row the wait was in vain. From the second time on it doubles, since a connection loses
  * nothing. Without a connection, asks may well be lost, and it doubles every twelfth time.

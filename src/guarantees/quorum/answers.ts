@@ -1,4 +1,4 @@
-/** What a member answers to a read: its copy, or the changes of a map or set that the reader lacks. */
+/** Builds a member's answer to a read: its whole copy, or the changes of a map or set that the reader lacks. */
 
 import { contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'
@@ -47,11 +47,11 @@ export function answerTo(
 }
 
 /**
- * Joins changes of which one replaces values of another. Separate changes are quicker to merge for a reader that has
- * some of them.
+ * Hides overwritten values from a reader that may not see history, by merging changes that overwrite each other.
+ * Independent changes stay separate, which is faster for a reader that has some of them.
  */
 function withoutReplaced({ join }: Copies, changes: readonly Rows[]): readonly Copy[] | undefined {
-  // Only the whole copy is without these.
+  // Only the whole copy omits values that were overwritten before they arrived.
   if (changes.some(({ isOvertaken }) => isOvertaken)) return undefined
   let all = emptyContext()
   for (const { seen, ahead } of changes) {
@@ -63,8 +63,7 @@ function withoutReplaced({ join }: Copies, changes: readonly Rows[]): readonly C
 }
 
 /**
- * Returns true for a repeated read whose answer is a whole map on its way. Each further one would delay the others on a
- * slow connection.
+ * Returns true for a repeated read that was answered with a whole map. Sending it again would clog a slow connection.
  */
 export function isAnswered({ quorum }: QuorumContext, from: string, { key, name }: Read): boolean {
   return champGet(quorum.wholes, from)?.get(key) === name.attempt

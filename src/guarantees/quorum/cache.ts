@@ -1,8 +1,8 @@
 /**
- * What a node has read of a quorum map or set, so that members send it only newer changes.
+ * Caches the quorum maps and sets that a node has read, so that members send it only newer changes.
  *
- * The cache is the join of all answers and acknowledged own changes, with the version of each member. It never replaces
- * an answer: every operation asks a quorum.
+ * The cache is the join of all answers and of the node's acknowledged changes, with the version of each member. It
+ * never replaces an answer: every operation queries a quorum.
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
@@ -77,7 +77,7 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
   return contextLeq(assumed.seen, last.seen) ? [last] : [last, assumed]
 }
 
-/** Returns their hashes. */
+/** Returns the hashes of the versions that a read names to this member. */
 export const knownFor = (context: QuorumContext, key: string, datum: QuorumDatum, member: string): readonly number[] =>
   basesOf(cacheOf(context, key, datum), member).map(({ hash }) => hash)
 
@@ -98,11 +98,11 @@ export function addWritten(
 
 /** The answer of a member to a read. */
 export interface Answer {
-  /** The hash of its version; undefined if it is of an earlier release. */
+  /** The hash of the member's version. Earlier releases send none. */
   readonly hash: number | undefined
-  /** True if `rows` is all that it has. */
+  /** True if `rows` is the member's whole copy. */
   readonly isWhole: boolean
-  /** True if its read has ended, so that it may be older than the last own change. */
+  /** True if the read has ended, so the answer may predate this node's last change. */
   readonly isLate: boolean
   readonly rows: () => readonly Rows[]
 }

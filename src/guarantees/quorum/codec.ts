@@ -1,8 +1,6 @@
 /**
- * Messages and records of quorum data as bytes. A message is one number of their kind, the name of the ask, and the
- * copy behind it as it is.
- *
- * What a copy says is read by who knows the type of its datum (`copy.ts`).
+ * Encodes the messages and records of quorum fields. A message has the number of its form, the id of its request, and
+ * any copies as opaque bytes. `copy.ts` decodes those with the field's type.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -30,7 +28,7 @@ const forms = [
   ['changes'],
 ] as const
 
-/** What a member must know to keep a field that its schema lacks. */
+/** The type and quorum sizes with which a member can host a field that its schema lacks. */
 export interface FieldTerms {
   readonly outline: string
   readonly read: QuorumSize
@@ -48,7 +46,7 @@ function readTerms({ head }: BlobReader): FieldTerms {
 }
 
 export const recordPrefix = 'quorum/'
-/** Tell the records of copies, without and with terms, from all others. */
+/** Magic numbers for the records of a copy, of a hosted copy with its terms, and of a log entry. */
 const copyMark = 0x53a3
 const hostedMark = 0x53a4
 const logMark = 0x53c1
@@ -145,13 +143,13 @@ interface Ask {
   readonly terms?: FieldTerms | undefined
 }
 
-/** Asks for a copy, or brings one. It counts in its epoch alone. */
+/** A request to read or store a copy. It is valid only in its epoch. */
 export type CopyAsk = Ask &
   /** `known` has the hashes of one or two versions of a map or set that the reader has. */
   (
     | { readonly kind: 'read'; readonly known?: readonly number[] | undefined }
     | { readonly kind: 'write'; readonly copy: Uint8Array }
-    /** Brings all that the version with the hash `base` lacks. */
+    /** Carries the changes that the version with the hash `base` lacks. */
     | { readonly kind: 'repair'; readonly base: number; readonly copies: readonly Uint8Array[] }
   )
 
@@ -170,16 +168,14 @@ export interface ChangesMessage {
   readonly copies: readonly Uint8Array[]
 }
 
-/** A message of quorum data. */
 export type QuorumMessage =
   | CopyAsk
   | ChangesMessage
   | { readonly to: 'quorum'; readonly kind: 'found'; readonly name: AskName; readonly copy: Uint8Array }
-  /** `nothing`: nothing was found. `refusal`: the ask was not looked at and never will be. */
+  /** `nothing`: the member has no copy. `refusal`: the request had no effect and never will. */
   | { readonly to: 'quorum'; readonly kind: 'nothing' | 'stored' | 'refusal'; readonly name: AskName }
   | DeniedMessage<'quorum'>
 
-/** The codec of the part. */
 export const quorumCodec: MessageCodec<QuorumMessage> = {
   write: writeQuorum,
   read: readQuorum,
@@ -187,7 +183,7 @@ export const quorumCodec: MessageCodec<QuorumMessage> = {
     if ('copy' in message && message.copy[0] === 0 && (!isLate || message.copy[1] === 0)) return undefined
     if (message.kind !== 'read' && message.kind !== 'repair')
       return !isLate && 'terms' in message ? { ...message, terms: undefined } : message
-    // The answer shows the sender of a repair that this member needs whole copies.
+    // A repair is sent as a read, whose answer shows that this member needs whole copies.
     const { to, name, epoch, key, terms } = message
     return { to, kind: 'read', name, epoch, key, terms: isLate ? terms : undefined }
   },

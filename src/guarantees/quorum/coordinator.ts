@@ -1,9 +1,8 @@
 /**
- * Quorum data in the steps of a node: reads and writes of a key at some of the members, in their epoch.
+ * Coordinates the reads and writes of quorum fields in a node.
  *
- * A read is one round; a change reads, applies its recipe, and stores what it has made. Left out: what operations hear
- * (`part.ts`), the copies that others ask for (`replica.ts`), and agreement: two changes at a time see each other
- * or not.
+ * A read is one round. A change reads, runs its recipe, and stores the result in a second round. There is no consensus,
+ * so concurrent changes may miss each other. `part.ts` delivers the answers, and `replica.ts` produces them.
  */
 
 import { replicaId } from '../../clocks/replica-id'
@@ -45,15 +44,15 @@ import type { QuorumSettings } from './replica'
 import { askFor, heldIn, joinFor } from './rounds'
 import type { QuorumAsked, QuorumContext, QuorumData, QuorumRequest, QuorumRun, QuorumWork } from './state'
 
-/** The longest pause between two rounds of an operation that is asked until it is answered. */
+/** The longest pause between the rounds of an operation that retries indefinitely. */
 const pauseMsMax = 2000
-/** Of how many changes it is remembered what they wrote. */
+/** The number of recent writes that are remembered for retries. */
 const madeMax = 1000
 
 /** An operation between two rounds. */
 type Between = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
 
-/** A client asks. One operation a key runs at a time, in the order in which they came. */
+/** Queues a request. The operations on one key run one at a time, in order. */
 export function requestQuorum(
   context: QuorumContext,
   { data, operationsMax }: QuorumSettings,
@@ -87,7 +86,7 @@ function pump(context: QuorumContext, data: QuorumData, key: string): void {
   })
 }
 
-/** Begins something that does not wait for what clients have asked for. */
+/** Begins internal work immediately, without queueing behind the application's operations. */
 export function beginBeside(
   context: QuorumContext,
   data: QuorumData,
@@ -96,7 +95,7 @@ export function beginBeside(
   begin(context, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
-/** The next round: what there is, or what was made of it to the members. */
+/** Begins the next round: a read, or the write once the recipe has run. */
 export function begin(context: QuorumContext, data: QuorumData, between: Between): void {
   const { members, moment, quorum } = context
   const { id, key, work, made } = between
@@ -115,7 +114,7 @@ export function begin(context: QuorumContext, data: QuorumData, between: Between
   step(context, data, run, { kind: 'begin', ...moment })
 }
 
-/** Lets a round hear something, and does what it asks for. */
+/** Passes an event to a round, and carries out its effects. */
 export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, event: QuorumEvent<Copy>): void {
   const datum = datumOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
@@ -132,7 +131,7 @@ export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, e
   })
 }
 
-/** A round is over: the operation is done, goes on, or is given up. */
+/** Completes, continues or abandons an operation whose round has ended. */
 function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
   const { members, isRemoved } = context
   const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
@@ -149,12 +148,12 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
   }
   if (run.epoch < members.epoch && !isRemoved) {
     take(context, run)
-    // It was ended because the members are others now. What it has made it stores among them, and nothing else.
+    // The round was aborted because the members changed. A write continues among the new ones, with the same value.
     if (run.work.kind !== 'quorum') return
     note(context, 'operation goes on in a new epoch')
     begin(context, data, next)
   } else if (!isRemoved && isPatient(data, run)) {
-    // It keeps its place, so that what was asked later comes later.
+    // It stays in `running`, so that later operations on the key cannot overtake it.
     context.quorum = {
       ...context.quorum,
       running: withRun(context.quorum.running, { ...next, misses: run.misses + 1 }),
@@ -168,7 +167,8 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
 }
 
 /**
- * Returns why an operation ends for its type. A quorum with data of the declared type outweighs members that differ.
+ * Returns the type conflict that ends an operation. A quorum with data of the declared type outweighs members that
+ * differ.
  */
 function conflictOf(
   context: QuorumContext,
@@ -184,12 +184,11 @@ function isPatient(data: QuorumData, { key, work }: QuorumRun): boolean {
   return work.kind === 'transfer' || (work.kind === 'quorum' && data.get(key)?.declared.otherwise === 'queue')
 }
 
-/** Takes an operation out of those that run. */
 export function take(context: QuorumContext, { attempt }: QuorumRun): void {
   context.quorum = { ...context.quorum, running: context.quorum.running.filter(each => each.attempt !== attempt) }
 }
 
-/** What a quorum holds was read, or what was made is held by one. */
+/** Continues after a quorum has answered a read or stored a write. */
 function found(
   context: QuorumContext,
   data: QuorumData,
@@ -236,7 +235,7 @@ function found(
   }
 }
 
-/** What a change writes: the same as before when it is asked for again, since another change would be one more. */
+/** Runs the recipe. A retry reuses the earlier write, because a second run would apply the change twice. */
 function makeOf(
   context: QuorumContext,
   data: QuorumData,
@@ -266,13 +265,13 @@ function makeOf(
   return made
 }
 
-/** Tells the client, and begins what waits. */
+/** Replies to the caller, and begins the next operation on the key. */
 export function finish(context: QuorumContext, data: QuorumData, between: Between, outcome: Outcome<NodeReply>): void {
-  // Without an answer the peer asks again.
+  // A client that gets no answer retries.
   if (between.work.kind === 'proxy') return
   const told = outcomeOf(between, outcome)
   if (told.kind === 'failed' && context.quorum.made.has(between.id)) {
-    // Whoever asks again, since it has not heard that, must not bring it to life.
+    // A caller that missed this reply may retry, which must not store a write that was reported as failed.
     const made = new Map(context.quorum.made)
     made.delete(between.id)
     context.quorum = { ...context.quorum, made }
@@ -281,7 +280,7 @@ export function finish(context: QuorumContext, data: QuorumData, between: Betwee
   pump(context, data, between.key)
 }
 
-/** A change that may be somewhere has not failed. */
+/** A change that a member may hold is `unknown`, never `failed`. */
 function outcomeOf(
   { id, work, mayHold }: Pick<Between, 'id' | 'work' | 'mayHold'>,
   outcome: Outcome<NodeReply>,
@@ -290,7 +289,7 @@ function outcomeOf(
   return mayHold && isChange ? doubted(id, outcome) : outcome
 }
 
-/** Ends an operation that nobody waits for any more; undefined when it is not under way. */
+/** Cancels an operation. Returns undefined if it is neither running nor waiting. */
 export function endQuorum(
   context: QuorumContext,
   { data }: QuorumSettings,
@@ -306,7 +305,7 @@ export function endQuorum(
     running: running.filter(each => each !== run),
     waiting: waiting.filter(each => each !== asked),
   }
-  // A round of writes that is under way may have reached somebody.
+  // A running write may have reached a member.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
   const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum was reached in time.'))
   reply(context, id, outcome)
@@ -314,16 +313,16 @@ export function endQuorum(
   return outcome
 }
 
-/** Why nothing can be read and written among these members; undefined when it can. */
+/** Returns a reason if the field's quorum sizes do not fit these members. */
 function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): string | undefined {
   return quorumProblem(declared, members) ?? (next === undefined ? undefined : quorumProblem(declared, next))
 }
 
 /**
- * Whom a round asks.
+ * Returns the quorums and timeouts of a round.
  *
- * A transfer reads what any quorum of the old members may have written, and stores it with the next ones alone: an old
- * one that is gone cannot store anything, and is perhaps why the members change.
+ * A transfer reads from a quorum of the old members, but writes only to the new ones. An old member may be dead, which
+ * is often the reason for the change.
  */
 function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: QuorumWork): QuorumPlan {
   const { epoch, members, next } = context.members

@@ -1,8 +1,6 @@
 /**
- * What a member keeps of a quorum datum: for a register the latest write under its version, for every other type all
- * changes, joined.
- *
- * Left out: who is asked for it (`coordinator.ts`).
+ * A member's copy of a quorum field: the latest versioned write for a register, and the join of all changes for any
+ * other type.
  */
 
 import { highestOf } from '../../clocks/causal-context'
@@ -37,42 +35,38 @@ import { hasRecords } from '../membership/field-types'
 import { plainChange, plainView } from '../strong/plain-state'
 import { isPlainDatum } from '../strong/register-value'
 
-/** A copy, of whichever kind. */
 export type Copy = object
 
-/** Who makes a change. */
+/** The identity and time of a change. */
 export interface Author {
   readonly operation: OperationId
-  /** The last dot that this node has made for the datum. */
+  /** The dot (writer id and counter) of this node's last change of the field. */
   readonly last: Dot | undefined
-  /** A writer that nobody ever was. */
+  /** A writer id that has never been used. */
   readonly fresh: ReplicaId
   readonly nowMs: number
 }
 
-/** What a change has made. */
+/** The result of a recipe. */
 export interface Made {
-  /** What is to be stored: the write, or the change alone. */
+  /** The versioned value or the delta to store. */
   readonly copy: Copy
-  /** What the datum shows with it. */
+  /** The field's value after the change. */
   readonly shown: unknown
   readonly last: Dot | undefined
 }
 
-/** How copies of one datum are dealt with. */
+/** The operations on the copies of one field. */
 export interface Copies<C extends Copy = Copy> {
   readonly join: Versioning<C>
-  /**
-   * Whether a version is so far beyond the one held that it was made up: whoever wrote the largest one there is would
-   * be the last to write.
-   */
+  /** Returns true if a version is implausibly far ahead. A forged maximum version would block all later writes. */
   readonly isMadeUp: (held: C | undefined, offered: C) => boolean
   readonly shown: (copy: C | undefined) => unknown
-  /** What a change that was made before is answered with, after what was found now. */
+  /** Returns the value to report for a retried change, given the copy that the retry has read. */
   readonly shownAfter: (found: C | undefined, made: C) => unknown
-  /** Undefined when the recipe changes nothing. Throws what it throws. */
+  /** Returns undefined if the recipe changes nothing. Its errors propagate. */
   readonly change: (found: C | undefined, recipe: QuorumRecipe, author: Author) => Made | undefined
-  /** What an operation had written that another life has begun, if that can be told from what was found. */
+  /** Finds the write of an operation that began before a restart or on another node, if the copy identifies it. */
   readonly writtenBy: (found: C | undefined, operation: OperationId) => C | undefined
   /** Equal copies have equal bytes. */
   readonly encode: (copy: C) => Uint8Array
@@ -81,15 +75,15 @@ export interface Copies<C extends Copy = Copy> {
 }
 
 /**
- * How copies of a datum of this type are dealt with. Hosted ones name their fields, since no description has their
- * layout.
+ * A hosted field is one that this member's schema lacks. Its copies are encoded with the names of record properties,
+ * since no schema describes them.
  */
 export function copiesOf(type: AnyCrdt, isHosted = false): Copies {
   return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type, isHosted)) as unknown as Copies
 }
 
 type Tagged = Versioned<Tag, Json>
-/** How many writes a member may have missed. */
+/** The number of writes that a member can plausibly have missed. */
 const aheadMax = 1_048_576
 
 /** A version is one more than the newest that was found; so a write that has seen another always wins over it. */
@@ -152,11 +146,11 @@ export function ifReadable<Result>(read: () => Result): Result | undefined {
 }
 
 /**
- * A change is stored alone, so its dots must be of a writer whose earlier changes were all found: where one is missing,
- * which may still come to light, another writer goes on.
+ * A change is stored as a delta, so its writer's earlier changes must all have been read. If one is missing, it may
+ * still appear later, and a fresh writer id avoids reusing its counter.
  */
 function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Delta<T>> {
-  // What is joined into it says by absence what was removed, and keeps no marks of what everybody has seen.
+  // With `names: false`, a merged copy represents removals by absence, and keeps no tombstones for changes it has seen.
   const empty: Delta<T> = { ...emptyDelta(type), names: false }
   const shown = (copy: Delta<T> = empty) => view(type, copy)
   return {
@@ -183,5 +177,5 @@ function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Del
   }
 }
 
-/** Changes a quorum datum by its mutators; it also gets what the datum shows before. */
+/** Changes a quorum field through `edit`. `value` is the field's value before the change. */
 export type QuorumRecipe = (edit: never, value: never) => unknown

@@ -103,7 +103,7 @@ export interface QuorumHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
 
 type QuorumField = Field<Quorum<AnyCrdt>>
 
-/** What `open` loads for such fields. */
+/** The code that `open` loads for quorum fields. */
 export const runtime: Runtime<Quorum<AnyCrdt>> = {
   check(fields, _, members) {
     for (const { label: name, type, datum } of fields) {
@@ -160,7 +160,6 @@ function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): Met
   }
 }
 
-/** The handle of any other quorum datum. */
 function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumField): Methods<QuorumHandle<T>> {
   type Shown = Promise<Outcome<Value<T>>>
   return {
@@ -172,7 +171,7 @@ function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumFie
   }
 }
 
-/** What a recipe throws is thrown, and has changed nothing. */
+/** Rethrows an error of the recipe, in which case nothing was changed. */
 async function ask(
   context: StoreContext,
   { name: key, label, datum: { otherwise, read, write } }: QuorumField,

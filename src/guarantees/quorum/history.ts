@@ -1,8 +1,8 @@
 /**
  * A copy of a quorum map or set with its latest changes, so that a peer receives only those that it lacks.
  *
- * A state follows from the dots that it has seen. So a hash of these dots names a version on every node, in 8 bytes for
- * any number of writers.
+ * A state is determined by the dots (change ids) that it has seen. So their hash names a version on every node, in 8
+ * bytes for any number of writers.
  */
 
 import {
@@ -49,7 +49,7 @@ export interface History extends Version {
   readonly copy: Rows
   readonly young: DeltaLink<Entry> | null
   readonly old: DeltaLink<Entry> | null
-  /** The memory that the young generation may still grow by. */
+  /** The bytes that the newer generation may still grow by. */
   readonly room: number
 }
 
@@ -138,7 +138,7 @@ export function changesAfter(history: History, ...known: readonly number[]): rea
 }
 
 /**
- * Returns the changes that another copy lacks, oldest first; undefined if some are too old. They are only valid
+ * Returns the changes that another copy lacks, oldest first, or undefined if some were dropped. They are only valid
  * together.
  */
 export function changesBeyond(history: History, seen: CausalContext): readonly Rows[] | undefined {

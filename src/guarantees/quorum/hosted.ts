@@ -1,8 +1,8 @@
 /**
- * Quorum fields that a member keeps although its schema lacks them.
+ * Hosted fields: quorum fields that a member keeps although its schema lacks them.
  *
- * The asks of other members bring the outline of the type, to join copies, and the quorum sizes, to transfer them when
- * the members change.
+ * Other members send the field's terms with each request: the outline of its type, to join copies, and its quorum
+ * sizes, to transfer it when the members change.
  */
 
 import { isWellFormed } from '../../clocks/replica-id'
@@ -23,7 +23,7 @@ export function datumOf({ quorum }: QuorumContext, data: QuorumData, key: string
   return (data.get(key) ?? quorum.hosted.get(key)) as QuorumDatum
 }
 
-/** Returns the terms for an ask of a member, unless its receiver is known to declare the field. */
+/** Returns the terms to send with a member's request, unless the receiver is known to declare the field. */
 export function termsFor(
   context: QuorumContext,
   to: string,
@@ -35,7 +35,7 @@ export function termsFor(
   return votersOf(context.members).includes(context.self) ? { outline: outlineOf(type), read, write } : undefined
 }
 
-/** Returns the field for an ask that the schema does not cover; undefined to refuse it. */
+/** Returns the field for a request that the schema does not cover, or undefined to refuse it. */
 export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumDatum | undefined {
   const { members } = context
   // No rules exist here for what a client may do to the field.

@@ -18,7 +18,7 @@ import type { QuorumDatum } from './state'
 const copyEntry = '\u0001copy'
 const hashEntry = '\u0001hash'
 
-/** The copies that entries stand for, by type. So a live value shares its rows with the cache. */
+/** Caches the decoded copy of saved entries by type, so that a live value shares its rows with the read cache. */
 const decoded = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new Map<AnyCrdt, Held>())
 
 /** Returns the entries for a copy that was read. They extend those that were saved before, where that is possible. */
@@ -33,13 +33,13 @@ export function entriesFor(datum: QuorumDatum, held: Held, before: RegisterValue
   return standingFor(entries, datum, held)
 }
 
-/** Lets entries stand for a copy without decoding them. */
+/** Records the copy that some entries encode, so that they need not be decoded. */
 export function standingFor(entries: RegisterValue, { declared }: QuorumDatum, held: Held): RegisterValue {
   decoded(entries).set(declared.type, held)
   return entries
 }
 
-/** Returns the copy that entries stand for. Throws `DecodeError`. */
+/** Returns the copy that some entries encode. Throws `DecodeError`. */
 export function heldInEntries(datum: QuorumDatum, entries: RegisterValue, schemas: Schemas | undefined): Held {
   const known = decoded(entries).get(datum.declared.type)
   if (known !== undefined) return known

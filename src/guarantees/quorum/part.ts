@@ -1,6 +1,4 @@
-/**
- * The part of quorum data: it passes requests, answers and timers to its operations and copies.
- */
+/** The node's part for quorum fields. It routes requests, messages and timers to the coordinator and the replica. */
 
 import { invariant, show } from '../../core/base/error'
 import { failed } from '../../core/base/outcome'
@@ -95,7 +93,7 @@ export function quorumPart(
       ],
       start(context, key) {
         if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
-        // It does not queue: operations under way may be waiting for the next members.
+        // It bypasses the queue, because running operations may be waiting for the new members.
         beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
       },
     },
@@ -108,7 +106,7 @@ export function quorumPart(
   }
 }
 
-/** A message of quorum data came, perhaps from this node itself. */
+/** Handles a message, which may come from this node itself. */
 function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
   if (message.kind === 'read' && isAnswered(context, from, message)) return
   if (message.kind === 'read' || message.kind === 'write' || message.kind === 'repair') {
@@ -129,7 +127,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     return
   }
   const came = { from, call: message.name.call, ...context.moment }
-  // What a read brings back to members it need not: they look for themselves.
+  // A denied read repair does not end the read, because members verify such values themselves (`proxy.ts`).
   const isRepair = run.made === undefined && run.state.phase === 'store'
   const isDecided = run.work.kind === 'quorum' && !isRepair && votersOf(context.members).includes(from)
   if (message.kind === 'denied' && isDecided) {
@@ -152,7 +150,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
   else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
 }
 
-/** Reads for a peer. It does one thing at a time to a datum, so whatever else it has asked for it has given up. */
+/** Reads on behalf of a client. A client runs one operation per field, so a new request replaces its earlier one. */
 function look(
   context: QuorumContext,
   { data, operationsMax }: QuorumSettings,
@@ -167,8 +165,7 @@ function look(
 }
 
 /**
- * A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has
- * stored it already.
+ * All members have the same rules, so one rejection ends the change. It is `unknown` if another member has stored it.
  */
 function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun, reason: string): void {
   const mayHold = run.mayHold || run.state.slots.some(({ state }) => state === 'yes')
@@ -191,7 +188,7 @@ function readFieldAgain(context: QuorumContext, settings: QuorumSettings, key: s
   )
 }
 
-/** A timer of a round, perhaps one that is over. */
+/** The timer may belong to a round that has ended. */
 function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , attempt, timer]: RunTimer): void {
   const run = context.quorum.running.find(each => each.attempt === attempt)
   if (run === undefined) return
@@ -200,6 +197,6 @@ function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , atte
     return
   }
   take(context, run)
-  // Others have carried it over.
+  // If the epoch has ended, another member has completed the transfer.
   if (run.work.kind !== 'transfer' || run.epoch === context.members.epoch) begin(context, data, run)
 }

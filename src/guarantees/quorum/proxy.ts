@@ -1,9 +1,9 @@
 /**
- * What a member does about quorum data for peers that have no vote, where changes are filtered.
+ * Checks the requests of clients for quorum fields, on a member with a change filter.
  *
- * Who may not write may still read, and a read with awaited repair brings members what they lack. They take nothing
- * from such a peer: a member looks itself whether the others hold it. It finds it, since it has told such a peer only
- * what enough members hold.
+ * A read-only client may still have to complete an awaited read repair, but members store nothing that it sends.
+ * Instead, a member reads a quorum itself and confirms that the value is there. That succeeds, because it gave the
+ * client only values that a quorum held.
  */
 
 import { shownBy } from '../../node/change-filter'
@@ -18,8 +18,8 @@ import { hasBase, offeredIn, type QuorumSettings, understood } from './replica'
 import type { QuorumContext, QuorumDatum, QuorumProxyWork } from './state'
 
 /**
- * The read that comes before the answer to an ask; undefined when this member answers from its copy, `answered` if it
- * needs none.
+ * Returns the quorum read that must precede the answer. Returns undefined if the local replica should answer, and
+ * `answered` if the request was rejected here.
  */
 export function proxyWorkFor(
   context: QuorumContext,
@@ -31,7 +31,7 @@ export function proxyWorkFor(
   const { name, key, epoch } = ask
   const [voters, datum] = [votersOf(members), data.get(key)]
   if (changeFilter === undefined || voters.includes(from) || datum === undefined) return undefined
-  // It is refused, or asked again.
+  // The replica refuses these requests, or makes the client retry.
   if (epoch !== members.epoch || !voters.includes(self) || quorum.lost.includes(key)) return undefined
   const { copies, declared } = datum
   const isAwaited = declared.repair === 'awaited'
@@ -66,7 +66,7 @@ export function proxyWorkFor(
   return 'answered'
 }
 
-/** Answers a peer after a read for it: what enough members hold, or whether they hold what it has offered. */
+/** Answers a client after the quorum read: with its result, or with whether it contains what the client offered. */
 export function answerFound(
   context: QuorumContext,
   key: string,

@@ -1,7 +1,7 @@
 /**
- * The copies that a node keeps of quorum data: what others ask of them, and what is on disk.
+ * A member's replica of the quorum fields. It loads copies from disk, and answers reads and writes.
  *
- * An answer leaves when what it tells of is on disk. Left out: operations (`coordinator.ts`).
+ * An answer is sent only once the state behind it is on disk.
  */
 
 import { DecodeError } from '../../codec/decode-error'
@@ -26,25 +26,24 @@ import { hostedFor, loadUndeclared } from './hosted'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
 import type { QuorumContext, QuorumData, QuorumDatum } from './state'
 
-/** What quorum data are made of. */
 export interface QuorumSettings {
   readonly data: QuorumData
   readonly operationsMax: number
   readonly limits: Limits
-  /** How much memory a copy may take. */
+  /** The memory limit of one copy. */
   readonly fieldBytesMax: number
-  /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
+  /** Authorizes the changes of clients. Undefined if all changes are allowed. */
   readonly changeFilter: ChangeFilter | undefined
 }
 
-/** Another member, or this node itself, asks for a copy or brings one. */
+/** Answers a read or write from a peer, or from this node itself. */
 export function askedForCopy(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
   if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
   const datum = settings.data.get(key) ?? hostedFor(context, from, ask)
   const { members, quorum, voting, self } = context
   const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
-  // Not refused: who is refused takes it that no copy of the ask is ever taken. It asks again.
+  // Dropped, so that the sender retries. A refusal would promise that no duplicate of the request is ever applied.
   if (voting.held.length >= settings.operationsMax) {
     note(context, 'ask dropped')
     return
@@ -70,7 +69,7 @@ export function hasBase({ history }: Held, ask: CopyAsk): boolean {
   return ask.kind !== 'repair' || (history !== undefined && changesAfter(history, ask.base) !== undefined)
 }
 
-/** Returns what an ask brings. Throws `DecodeError`. */
+/** Decodes the copies in a write or repair. Throws `DecodeError`. */
 export function offeredIn(
   context: QuorumContext,
   limits: Limits,
@@ -81,7 +80,7 @@ export function offeredIn(
   return (ask.kind === 'write' ? [ask.copy] : ask.copies).map(bytes => decode(bytes, limits, schemasOf(context, from)))
 }
 
-/** Returns false if it refuses what an ask brings. */
+/** Returns false if the write is refused. */
 function store(
   context: QuorumContext,
   { data, limits, fieldBytesMax }: QuorumSettings,
@@ -103,7 +102,7 @@ function store(
   return true
 }
 
-/** Whether a copy takes more memory than it may, and more than the one before it. */
+/** Returns true if a copy has grown and exceeds the memory limit. */
 function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefined): boolean {
   if (copy === before) return false
   const bytes = heapSize(copy)
@@ -111,8 +110,8 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
 }
 
 /**
- * What is made of a copy that came from a peer; undefined when it cannot be understood. A copy of another schema is no
- * fault of the peer's; any other that does not decode, or forks what is held, ends the connection.
+ * Runs code that decodes or merges a peer's copy, and returns undefined if that fails. A malformed or forked copy also
+ * closes the connection, but one from another schema does not.
  */
 export function understood<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
@@ -131,14 +130,14 @@ export function isOtherType(error: unknown): boolean {
   return error instanceof DecodeError && error.code === 'type'
 }
 
-/** What exceeds a limit is whole, too. */
+/** A copy that exceeds a limit is intact too. */
 function isNewer(error: unknown): boolean {
   return error instanceof DecodeError && ['upgrade', 'version', 'limit'].includes(error.code)
 }
 
 /**
- * Reads the copies that are on disk. Who has lost one does not answer for it any more, since others may rest on it; one
- * of a newer schema stays as it is.
+ * Loads the copies from disk. A member stops answering for a field that it cannot read, because a quorum may rely on
+ * the lost copy. Records of a newer schema are left untouched.
  *
  * @throws InvariantError `schema` when a record is of another type.
  */

@@ -1,7 +1,4 @@
-/**
- * Turns the asks of a round into messages, and messages into its answers. Reads of maps and sets go through the cache
- * (`cache.ts`).
- */
+/** Translates between a quorum round and the messages on the wire. Reads of maps and sets go through `cache.ts`. */
 
 import { champGet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
@@ -34,7 +31,7 @@ export function heldIn(datum: QuorumDatum, made: Made | undefined, result: Copy 
   return { copy: history.copy, history }
 }
 
-/** Returns the message for an ask; undefined for a background repair that is left out. */
+/** Returns the message for a request, or undefined for a background repair that is skipped. */
 export function askFor(
   context: QuorumContext,
   datum: QuorumDatum,

@@ -1,6 +1,4 @@
-/**
- * What a node remembers of quorum data: its copies, and the operations that it runs for itself.
- */
+/** A node's state for quorum fields: its copies, its caches and its operations. */
 
 import type { Dot } from '../../clocks/dot'
 import { once } from '../../core/base/memo'
@@ -33,7 +31,7 @@ export interface Kept {
   readonly records: number
   /** The bytes that the log may still grow by. */
   readonly room: number
-  /** The terms in its snapshot, as JSON. */
+  /** The `FieldTerms` in its snapshot, as JSON. */
   readonly terms: string | undefined
 }
 
@@ -44,11 +42,11 @@ export type FieldRecords = ReadonlyMap<string, Uint8Array>
 export interface Answered extends Version {
   /** True if it is of an earlier release, or has refused something since. */
   readonly needsWhole?: boolean
-  /** What a background repair has brought it, and how many reads have since found that it still lacks that. */
+  /** The changes that a background repair sent to it, and the number of later reads that found them still missing. */
   readonly offered?: { readonly seen: Version['seen']; readonly reads: number } | undefined
 }
 
-/** What a node has read of a map or set (`cache.ts`). */
+/** The read cache of a map or set (`cache.ts`). */
 export interface Cache {
   readonly history: History
   readonly members: ReadonlyMap<string, Answered>
@@ -61,13 +59,11 @@ export interface Cache {
   readonly written?: { readonly seen: Version['seen']; readonly by: readonly string[] }
 }
 
-/** The quorum data of a node. */
 export interface QuorumDataState {
   /** The copies that this node keeps, by key. */
   readonly replica: QuorumReplicaState<Copy>
   /** The histories and logs of those that are maps or sets. */
   readonly kept: Champ<string, Kept>
-  /** What it has read of maps and sets. */
   readonly caches: Champ<string, Cache>
   /** By connected peer and key, the attempt that was last answered with a whole map or set. */
   readonly wholes: Champ<string, ReadonlyMap<string, number>>
@@ -77,29 +73,32 @@ export interface QuorumDataState {
   readonly hosted: QuorumData
   /** The records of fields that are lost, or neither declared nor hosted. */
   readonly unread: ReadonlyMap<string, FieldRecords>
-  /** At most one operation a key, but for those that carry it over to other members. */
+  /** At most one operation per key, apart from transfers and reads on behalf of clients. */
   readonly running: readonly QuorumRun[]
   readonly waiting: readonly QuorumAsked[]
-  /** What the latest changes of this life have written, so that one that is asked for again writes the same. */
+  /** The latest writes since the node started, so that a retry stores the same value. */
   readonly made: ReadonlyMap<OperationId, Copy>
-  /** The last dot that was made for a key. */
+  /** The id of this node's last change, by key. */
   readonly last: ReadonlyMap<string, Dot>
-  /** Counts the rounds of this life. */
+  /** The number of rounds since the node started. */
   readonly rounds: number
 }
 
-/** A read for a peer that has no vote, which is answered with what it finds. */
+/** A quorum read on behalf of a client (`proxy.ts`). */
 export interface QuorumProxyWork {
   readonly kind: 'proxy'
   readonly from: string
   readonly name: AskName
   /** The versions that its read names. */
   readonly known: readonly number[] | undefined
-  /** What the peer wants to be stored, though it may not write, and why not: that is fine if others hold it already. */
+  /**
+   * The copies that the client sent without permission. They are denied with `reason` unless a quorum already holds
+   * them.
+   */
   readonly offered: { readonly copies: readonly Copy[]; readonly reason: string } | undefined
 }
 
-/** What is done to a datum: for a client, or as a part of a change of members. */
+/** A `transfer` copies a field to the new members during a change of members. */
 export type QuorumWork = QuorumRequest | { readonly kind: 'transfer' } | QuorumProxyWork
 
 /** An operation that waits for its turn. */
@@ -107,22 +106,22 @@ export interface QuorumAsked {
   readonly id: OperationId
   readonly key: string
   readonly work: QuorumWork
-  /** Whether another life, or another node, may have begun it. */
+  /** True if it may have begun before a restart, or on another node. */
   readonly isRetry: boolean
 }
 
 /** A running operation. */
 export interface QuorumRun extends QuorumAsked {
-  /** Tells its rounds apart. */
+  /** Identifies the current round. */
   readonly attempt: number
-  /** The epoch in which it asks. */
+  /** The epoch of its requests. */
   readonly epoch: number
   /** A read of a map or set counts `Finding`s in place of copies. */
   readonly round: QuorumOperation<Copy, Copy | undefined>
   readonly state: QuorumOperation<Copy, Copy | undefined>['initial']
-  /** What it writes, once it has found what was there. */
+  /** The write to store, once the recipe has run. */
   readonly made: Made | undefined
-  /** Whether an earlier round may have left what it writes somewhere. */
+  /** True if an earlier round may have stored the write on a member. */
   readonly mayHold: boolean
   /** How many rounds in a row have found no quorum. */
   readonly misses: number
@@ -130,7 +129,6 @@ export interface QuorumRun extends QuorumAsked {
   readonly conflict?: string
 }
 
-/** Quorum data of which nobody has asked yet. */
 export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() => {
   return {
     replica: { copies: emptyChamp(), hints: noHints() },
@@ -157,7 +155,6 @@ export interface QuorumRequest extends Timed {
   readonly wantsCopy?: true
 }
 
-/** What the part adds to the state of a node. */
 export interface WithQuorum {
   quorum: QuorumDataState
 }

@@ -12,7 +12,7 @@ export type Loss = 'older' | 'damaged'
 
 const losses = [undefined, 'older', 'damaged'] as const
 
-/** What a member knows about its own writes and those of the others. */
+/** A member's knowledge of its own writes and of those of the other members. */
 export interface Report {
   readonly history: WriteHistory
   /** The last known write of each member. */

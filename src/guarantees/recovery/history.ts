@@ -1,11 +1,11 @@
 /**
  * The numbered writes of a member, and the test that shows whether its storage still has them all.
  *
- * A count alone is not enough: a restored member goes on counting, and soon passes the number that others remember. So
- * each count belongs to one start of the member.
+ * A count alone is not enough: a restored member continues counting, and soon passes the number that its peers
+ * remember. So each count is paired with the instance id, which is new at each start.
  */
 
-/** A write of a member: the start in which it was made, and its number among the writes of all starts. */
+/** Identifies a write of a member: the instance that made it, and its number among the writes of all instances. */
 export interface Mark {
   readonly life: number
   readonly count: number
@@ -54,7 +54,7 @@ export function withFloor({ floor, lives }: WriteHistory, count: number): WriteH
 }
 
 /**
- * Returns a history that includes every write made before a time, even those that it has never heard of.
+ * Returns a history that includes every write made before a time, even unknown ones.
  *
  * The count jumps to 100 for each millisecond of that time. No member writes that fast, so all earlier counts are
  * lower.

@@ -1,8 +1,8 @@
 /**
  * A member that lost data, from the moment it finds out until it votes again.
  *
- * Copying the data of the others is not enough: a vote from before the loss may still be under way, and complete a
- * majority later. So the member starts a change of members to the same members. That moves all data to a quorum without
+ * Copying the other members' data is not enough: a vote from before the loss may still be in flight, and complete a
+ * majority later. So the member starts a reconfiguration to the same members. That moves all data to a quorum without
  * it, and voids all earlier votes.
  */
 
@@ -80,7 +80,6 @@ export function endIfCaughtUp(context: RecoveryContext): void {
   voteAgain(context)
 }
 
-/** Ends the loss. */
 export function voteAgain(context: RecoveryContext): void {
   update(context, { loss: undefined })
   setLoss(context, context.self, undefined)

@@ -1,9 +1,9 @@
 /**
- * The part that finds out when a member has lost data.
+ * Detects that a member has lost data.
  *
- * A member numbers its writes. It sends the number with each handshake, and after each vote. The others remember it,
- * and send it back with their handshakes. A member that lacks such a write has lost data (`loss.ts`). A sole member
- * relies on its clients instead (`witnesses.ts`).
+ * A member numbers its writes, and sends the latest number (a "mark") with each handshake and after each vote. The
+ * other members remember it, and return it in their handshakes. A member that lacks such a write has lost data
+ * (`loss.ts`). A sole member relies on its clients instead (`witnesses.ts`).
  */
 
 import { ok } from '../../core/base/outcome'
@@ -37,18 +37,18 @@ export type RecoveryRequest =
   | { readonly kind: 'catchUp' | 'acceptLoss' | 'save' }
   /** The storage is in memory since this time, so the loss of earlier writes is expected. */
   | { readonly kind: 'inMemory'; readonly sinceMs: number }
-  /** A mark that the node before this one has witnessed. */
+  /** A mark that the store's previous node received from a sole member. */
   | { readonly kind: 'witnessed'; readonly member: string; readonly mark: Mark }
 
 type RecoveryTimer = readonly ['recovery', 'catch up' | 'save'] | readonly ['recovery', 'check', turnsLeft: number]
 
 /**
- * After a start, a member waits half a second for the handshakes of the others, or five round trips if that is longer.
+ * After a start, a member waits half a second for the other members' handshakes, or five round trips if that is longer.
  */
 const checkMs = 100
 const checkTurns = 5
 
-/** Makes the part. `keys` are those of the schema's strong and quorum fields. */
+/** `keys` are those of the schema's strong and quorum fields. */
 export function recoveryPart(
   options: NodeOptions,
   keys: readonly string[],
@@ -202,7 +202,7 @@ function countHeard(context: RecoveryContext, from: string): void {
   if (heard.length + 1 >= needed) endCheck(context)
 }
 
-/** Answers the asks that have waited for the check. */
+/** Answers the requests that have waited for the check. */
 function endCheck(context: RecoveryContext): void {
   const { deferred = [] } = context.voting
   context.voting = votingWith(context.voting, { deferred: undefined })
@@ -234,16 +234,16 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
   if (context.recovery.loss !== undefined) setTimer(context, ['recovery', 'catch up'], 0)
 }
 
-/** Compares the own history with a write that another member remembers. */
+/** Compares this member's history with a write that another member remembers. */
 function check(context: RecoveryContext, mark: Mark): void {
   const { history, loss = 'older' } = context.recovery
   if (includes(history, mark)) return
-  // The record that says it lost data takes the place of that write.
+  // The saved loss now stands for that write, so it is not reported twice.
   update(context, { history: { floor: Math.max(countOf(history), mark.count), lives: [] } })
   lose(context, loss)
 }
 
-/** Takes a mark of a third member. Only that member can tell whether one start follows from another. */
+/** Forwards a mark to the member that made it. Only that member knows whether its history includes it. */
 function passOn(context: RecoveryContext, name: string, mark: Mark): void {
   const known = context.recovery.marks.get(name)
   if (mark.life !== known?.life) sendReport(context, [name], 'update', new Map([[name, mark]]))

@@ -1,5 +1,6 @@
 /**
- * Lets a sole member recognize its own marks, so that a client that may only call actions cannot make one up.
+ * Lets a sole member authenticate its write numbers (marks), so that a client that may only call actions cannot forge
+ * one.
  *
  * A proof is a keyed hash under a secret in the member's storage. Only stores with actions load this file.
  */

@@ -10,8 +10,8 @@ import { encodeReport, type Loss, type RecoveryMessage, type Report, reportRecor
 import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
 
 /**
- * `history` includes writes that are still under way. `marks` has the own name if the storage is a backup or was copied
- * from another member.
+ * `history` includes writes that are not on disk yet. `marks` includes this member itself if the storage is a backup,
+ * or was copied from another member.
  */
 export interface RecoveryState extends Report {
   readonly hasBegun: boolean
@@ -21,7 +21,7 @@ export interface RecoveryState extends Report {
    */
   readonly saved: WriteHistory
   readonly savedLoss: Loss | undefined
-  /** The writes under way, and the peers whose answers wait for each. */
+  /** The pending writes, and the peers whose answers wait for each. */
   readonly writes: readonly (Omit<Report, 'marks'> & { readonly token: number; readonly to: readonly string[] })[]
   /** How many handshakes end the check after a start (`voting.deferred`), and the members that have sent theirs. */
   readonly needed: number
@@ -35,7 +35,7 @@ export interface RecoveryState extends Report {
   readonly isWitnessedDirty: boolean
 }
 
-/** The marks of others are saved with the next vote, or after this time. A write for each would delay that vote. */
+/** Received marks are saved with the next vote, or after this time. A write for each would delay that vote. */
 export const saveMs = 50
 
 export const noMarks: ReadonlyMap<string, Mark> = /* @__PURE__ */ new Map()
@@ -46,7 +46,6 @@ export const emptyRecovery = (): RecoveryState => ({
   ...{ savedLoss: undefined, informed: emptyChamp(), witnessed: noMarks, isWitnessedDirty: false },
 })
 
-/** What the part adds to the state of a node. */
 export interface WithRecovery {
   recovery: RecoveryState
 }
@@ -70,7 +69,7 @@ export function save(context: RecoveryContext, to: readonly string[]): void {
   update(context, { writes: [...writes, { token, history, loss, to }], isDirty: false })
 }
 
-/** The same with the next number. */
+/** Counts one more write, and saves the record. */
 export function saveNext(context: RecoveryContext, to: readonly string[]): void {
   update(context, { history: withWrite(context.recovery.history, context.life) })
   save(context, to)

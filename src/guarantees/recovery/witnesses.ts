@@ -1,9 +1,9 @@
 /**
  * Clients as the witnesses of a sole member, which has no other member to remember its writes.
  *
- * The member numbers each step that changes strong or quorum data. Its last saved mark precedes whatever it next sends
- * a client about such data. The client saves the mark, and returns it first on each connection. A member that lacks
- * that write stops (`loss.ts`).
+ * The member numbers each step that changes strong or quorum data. It sends the last saved number (a "mark") before any
+ * message about such data. The client saves the mark, and returns it first on each connection. A member that lacks that
+ * write stops (`loss.ts`).
  */
 
 import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -23,8 +23,8 @@ import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecov
 export const witnessedRecord = 'recovery/witnessed'
 
 /**
- * The messages without strong or quorum data. A notice of `live` only causes a read, whose answer has the mark.
- * All others need a mark, so a new part needs no hook.
+ * The messages without strong or quorum data. A notice of `live` only causes a read, whose answer has the mark. Every
+ * other message needs a mark, so new parts are covered by default.
  */
 const unrelated: readonly string[] = [
   'eventual',
@@ -38,7 +38,7 @@ const unrelated: readonly string[] = [
   'live',
 ]
 
-/** A client's count is believed up to here, so that the member can go on counting. */
+/** A client's count is capped here, so that the member's later counts remain safe integers. */
 const countMax = 4e15
 
 /** Sends before all other effects of this step. */
@@ -124,7 +124,7 @@ export function returnMark(context: RecoveryContext, member: string): void {
     sendFirst(context, [member], { history: noWrites, marks: new Map([[member, mark]]), loss: undefined })
 }
 
-/** Stops a sole member if it lacks the write that a client returns, and believes that client. */
+/** Stops a sole member if it lacks the write that a trusted client returns. */
 export function checkReturned(
   context: RecoveryContext,
   from: string,
@@ -138,8 +138,8 @@ export function checkReturned(
   const mayChange = (...data: string[]): boolean =>
     changeFilter?.({ of: 'strong', from, writers: [from], data, value: {} }, true) === undefined
   const { proof, ...bare } = mark
-  // A running start has all its writes, unless its process was replaced by a snapshot of its memory. Only a proof shows
-  // that.
+  // The running instance has all its own writes, unless its process was restored from a memory snapshot. Only a proof
+  // shows that.
   const isTrusted = mark.life !== context.life && keys.some(key => fieldsIn(groups, key).some(name => mayChange(name)))
   // Without fields, the filter also accepts a client that may only call actions.
   if (!isTrusted && !(proof !== undefined && mayChange() && proof === withProof(context, bare).proof)) return
@@ -148,11 +148,11 @@ export function checkReturned(
 }
 
 /**
- * Refuses an ask while a sole member has stopped, so that the operation fails at once. Returns false for any other
+ * Refuses a request while a sole member has stopped, so that the operation fails at once. Returns false for any other
  * message.
  *
- * An ask is dropped until the stop is saved. If another process has the later data, the client then retries with that
- * data.
+ * Requests are dropped until the stop is saved. If another process has the later data, the client then retries with
+ * that data.
  */
 export function refusesAsk(context: RecoveryContext, from: string, message: NodeMessage): boolean {
   const { loss, savedLoss } = context.recovery

@@ -1,8 +1,8 @@
 /**
- * The acceptors of a node: its votes on strong data, and answers that wait for the disk.
+ * A member's CASPaxos acceptors, one per strong register. An answer is sent only once the vote is on disk, and only for
+ * a request of the current epoch.
  *
- * An answer leaves when all that it tells of is on disk; an ask counts in its epoch alone. Left out: operations
- * (`proposer.ts`), and peers that have no vote where changes are filtered (`clients.ts`).
+ * `proposer.ts` runs the operations, and `clients.ts` serves peers that have no vote.
  */
 
 import { isWellFormed } from '../../clocks/replica-id'
@@ -32,7 +32,7 @@ import {
 
 const { initial: emptyAcceptor, answer: answerOf } = /* @__PURE__ */ acceptor<CasState<RegisterValue>>()
 
-/** Another proposer, or this node itself, asks for a vote. */
+/** Answers a prepare or accept from another member, or from this node itself. */
 export function askedForVote(
   context: StrongContext,
   { keys, operationsMax }: StrongSettings,
@@ -77,7 +77,7 @@ export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] 
 /** How many registers a node keeps for members with another schema. */
 const strangersMax = 1024
 
-/** Whether a node has a say on a register. What is in it are bytes, so its schema need not have it. */
+/** Returns true if this node votes on a register. The content is opaque, so its schema need not declare it. */
 function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: string): boolean {
   if (lost.includes(key)) return false
   if (key === membersKey || keys.includes(key) || acceptors.has(key)) return true

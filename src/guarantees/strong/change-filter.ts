@@ -1,7 +1,7 @@
 /**
- * Decides about what peers without a vote want to write to a register, by the state that they were given.
+ * Authorizes a client's write to a strong register, by comparing it with the state that the client was given.
  *
- * The member that a peer is connected to does this, since only that one knows its rights. Other members believe it.
+ * Only the member that the client is connected to knows its permissions. The other members trust that member.
  */
 
 import { valuesEqual } from '../../codec/value'
@@ -25,8 +25,12 @@ type State = CasState<RegisterValue>
 export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
 
 /**
- * How what a peer wants to be accepted stands to the newest state: `same`, as what a read has found; `made`, a change
- * that is in it; `next`, a change of just that; `outdated`, if anything came between.
+ * Compares a client's proposed state with the newest one.
+ *
+ * - `same`: it is a read of that state.
+ * - `made`: it is a change that the state already includes.
+ * - `next`: it is a change of exactly that state.
+ * - `outdated`: another operation came in between.
  */
 export function standingOf(asked: State, operation: OperationId, found: State): 'same' | 'made' | 'next' | 'outdated' {
   const { replica: writer, number } = operationIdParts(operation)
@@ -39,8 +43,7 @@ export function standingOf(asked: State, operation: OperationId, found: State): 
 }
 
 /**
- * Whether a state holds the last operation of another, so that it was made from it; a writer's next operation takes the
- * place of its last.
+ * Returns true if a state contains the last operation of `before`, or has replaced it with the same writer's next one.
  */
 function comesFrom({ rows }: State, before: State, writer: string | undefined): boolean {
   const last = before.rows.at(-1)
@@ -51,7 +54,7 @@ function comesFrom({ rows }: State, before: State, writer: string | undefined): 
   )
 }
 
-/** What a peer wants to write, and the state that it has made it of. */
+/** A client's proposed state (`asked`), and the state that it is based on (`found`). */
 export interface Wanted {
   readonly key: string
   readonly from: string
@@ -59,7 +62,7 @@ export interface Wanted {
   readonly asked: State
 }
 
-/** The data that a peer wants to change, and why it may not; no reason if it may. */
+/** Returns the fields that a client changes, with a reason if the change is rejected. */
 export function filteredChange(
   { self, members }: Decider,
   changeFilter: ChangeFilter | undefined,
@@ -73,8 +76,8 @@ export function filteredChange(
       : 'The change is not based on the current members.'
     return { data, reason: why && rejectedBy(self, [], why) }
   }
-  // An operation that changes nothing is remembered all the same, so that no retry changes something. That takes a
-  // right to write, too.
+  // An operation that changes nothing is still recorded, so that its retry has no effect. That needs write permission
+  // too.
   const names = data.length > 0 ? data : namesIn(key, found)
   const before = () => found ?? {}
   const growth = () => memoryOf(asked) - memoryOf(found)
@@ -110,7 +113,8 @@ export function retypingChange(
 const namesIn = (key: string, value: RegisterValue | undefined) => (value ? fieldsOfEntries(Object.keys(value)) : [key])
 
 /**
- * Whether a peer may not write to a register, whatever it writes: each field is forbidden without a look at its value.
+ * Returns true if a client can never write to a register, because the filter rejects each field without reading its
+ * value.
  */
 export function isReadOnly(
   changeFilter: ChangeFilter | undefined,

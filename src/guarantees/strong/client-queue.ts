@@ -1,11 +1,10 @@
 /**
- * The queue of peers without a vote that use a register through this member.
+ * The queue of clients (peers without a vote) that use a strong register through this member.
  *
- * Those who want to change it have their turn one after another. Each gets the newest state, with the changes before it
- * that are not agreed on yet, and what it makes of it is what the next one gets. What was made while a round was under
- * way goes into the next round as one state, and is answered when that is agreed on. If something else came between,
- * all that was built on it is made again: a change is done when its row is in what is agreed on. Left out: what a peer
- * may ask for (`clients.ts`).
+ * Writers take turns. Each receives the newest state, including changes that are not agreed on yet, and its result goes
+ * to the next writer. All changes made during one CASPaxos round are proposed together in the next. A change is done
+ * once the agreed state records its operation. If another proposer came in between, the clients redo their changes.
+ * `clients.ts` checks the requests.
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -39,16 +38,16 @@ import {
 
 /** How often a busy queue is checked. */
 const lookMs = 50
-/** How long a turn lasts while others wait: so many times as long as turns have taken lately, within these bounds. */
+/** While other clients wait, a turn may last this multiple of the recent average, within these bounds. */
 const turnTimes = 8
 const turnMs = { least: 50, most: 500 }
-/** How long others go before a peer that was silent in its turn, at least. */
+/** The minimum time for which a client that missed its turn goes last. */
 const silentMs = 1000
-/** How long a peer that asks all members may take to accept the offer of one of them. Else all would look at once. */
+/** A client that contacts all members has this long to choose one. Otherwise they would all start competing rounds. */
 const offerMs = 5
-/** So many changes in a round: a register remembers 128 of them. */
+/** The limit of changes per round, well below the 128 that a register remembers. */
 const madeMax = 64
-/** Of so many it is remembered that they must make a change again. */
+/** The limit of clients that are remembered as slow, or as having to redo a change. */
 const clientsMax = 1000
 
 const emptyQueue: ClientQueue = {
@@ -78,7 +77,7 @@ export function setQueue(context: StrongContext, key: string, parts: Partial<Cli
   context.strong = strongWith(context.strong, { queues })
 }
 
-/** Whether a round of this register is under way, or another operation of this member. */
+/** Returns the register's running or waiting round for clients, and whether this member has a change of its own. */
 function under(
   context: StrongContext,
   key: string,
@@ -94,7 +93,7 @@ function under(
   return { round, isOwn }
 }
 
-/** Takes in what a peer asks for. False when it was asked for already. */
+/** Adds a client's request to the queue. Returns false for a duplicate. */
 export function enter(context: StrongContext, key: string, client: QueuedClient, kind: 'prepare' | 'accept'): boolean {
   const { from, name } = client
   const before = queueOf(context, key)
@@ -105,12 +104,13 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
   if ([...waiting, ...made, ...early, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])].some(isEarlier))
     return false
   if (holder !== undefined && isEarlier(holder)) return false
-  // What this member knows is old if it has accepted something else since. Nobody builds on it yet.
+  // The cached state is stale if this member has accepted another since. It can be dropped while no client builds on
+  // it.
   const isIdle = round === undefined && holder === undefined && made.length === 0
   const held = context.strong.acceptors.get(key)?.value
   if (isIdle && before.newest !== undefined && !(held && isSameState(held, before.newest)))
     setQueue(context, key, { base: undefined, newest: undefined })
-  // A peer does one thing at a time to a register, so whatever else it has asked for it has given up.
+  // A client runs one operation per register, so a new request replaces its earlier one.
   const isOther = (each: QueuedClient) => each.from !== from
   const others = readers.filter(isOther)
   if (!early.every(isOther)) setQueue(context, key, { early: early.filter(isOther) })
@@ -123,7 +123,7 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
     return true
   }
   const place = waiting.findIndex(each => each.from === from)
-  // Who asks anew keeps its place.
+  // A client that retries keeps its position.
   const next =
     place >= 0 ? waiting.with(place, client) : before.again.includes(from) ? [client, ...waiting] : [...waiting, client]
   setQueue(context, key, {
@@ -135,7 +135,7 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
   return true
 }
 
-/** A message of strong data that no client sent. Whoever has a state accepted here leads the register. */
+/** Handles another member's message, and tracks which member is running rounds for its clients. */
 export function receiveFromMember(
   context: StrongContext,
   settings: StrongSettings,
@@ -147,7 +147,7 @@ export function receiveFromMember(
   receiveStrong(context, settings, from, message)
   if (message.kind !== 'ask' || key === undefined || context.strong.acceptors.get(key) === before) return
   const { ask, name } = message
-  // A round for clients has an id of its member's own.
+  // A round for clients has an id from `ownId`, which starts with the member's name.
   const isRound = name.operation.startsWith(`${from} `)
   followLeader(context, key, from, ask.kind === 'accept' ? ask.value : undefined, isRound)
 }
@@ -167,17 +167,14 @@ function followLeader(
   const { monotonicMs: lastMs } = context.moment
   const { other, newest, base } = queueOf(context, key)
   const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
-  // A round that is under way finds it out by itself.
+  // A running round detects the new state by itself.
   if (!isKnown && under(context, key).round === undefined) beginWith(context, key, undefined)
   if (!isRound) return
   const isSame = other?.name === from && lastMs - other.lastMs < restMs(context)
   setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
 }
 
-/**
- * How long this member leaves a register to the one that leads it. Of those that wait, the one with the oldest ask
- * comes first.
- */
+/** Returns how long to leave the register to the leading member. The member with the oldest request waits least. */
 function waitMs(context: StrongContext, { other, waiting, readers, early, made }: ClientQueue): number {
   const now = context.moment.monotonicMs
   const [reader] = readers
@@ -195,14 +192,14 @@ function giveWay(context: StrongContext, key: string, { made, readers }: RoundWo
   note(context, 'another member leads')
   beginWith(context, key, undefined)
   setQueue(context, key, {
-    // The other one may have found their changes, and built on them: the next round tells.
+    // The other member may have adopted these changes. The next round shows whether it did.
     made,
     readers: [...readers, ...queueOf(context, key).readers],
     other: { name: leader, sinceMs: now, lastMs: now },
   })
 }
 
-/** Whose turn is next. A peer that was silent in its last one waits until nobody else does. */
+/** Returns the next writer. A client that missed its last turn goes last. */
 function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | undefined {
   const isSilent = (client: QueuedClient) => {
     const known = queue.slow.get(client.from)
@@ -212,17 +209,14 @@ function nextOf(context: StrongContext, queue: ClientQueue): QueuedClient | unde
   return queue.waiting.find(each => !isSilent(each)) ?? queue.waiting[0]
 }
 
-/**
- * How long a turn may last while others wait. A peer on a slow link gets twice the time of its last turn, or of its
- * round trip.
- */
+/** Returns the length of a turn while other clients wait. A slow client gets twice its last turn or its round trip. */
 function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, via }: QueuedClient): number {
   const usualMs = Math.min(turnMs.most, Math.max(turnMs.least, turnTimes * tookMs))
   const ownMs = slow.get(from)?.tookMs ?? roundTripMs(context, via ?? from)
   return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
 }
 
-/** A peer has answered, in its turn or after it. */
+/** Records how long a client took to answer, within its turn or after it. */
 export function turnTaken(context: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(context, key)
   const late = slow.get(from)
@@ -244,14 +238,13 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
 }
 
 /**
- * Gives the next one its turn, and begins the next round, as far as that is possible now. `isDue` puts it before this
- * member.
+ * Starts the next turn and the next round, where possible. `isDue` lets a client go before this member's own changes.
  */
 export function advance(context: StrongContext, key: string, isDue = false): void {
   const { round, isOwn } = under(context, key)
   let queue = queueOf(context, key)
   const first = nextOf(context, queue)
-  // Changes of this member itself come between rounds, so nobody builds on what is before them.
+  // This member's own changes run between rounds, and would invalidate a turn that starts before them.
   if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < madeMax) {
     setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
@@ -278,7 +271,7 @@ export function advance(context: StrongContext, key: string, isDue = false): voi
   }
 }
 
-/** A round has ended: all whose change is in what is agreed on are answered. Returns the members if it changed them. */
+/** Answers the clients of a finished round. Returns the new members if the round changed them. */
 export function roundEnded(context: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
   const { key } = run
   if (leader !== undefined) {
@@ -293,7 +286,7 @@ export function roundEnded(context: StrongContext, { run, outcome, leader }: End
     if (isDone) answer(context, each, { kind: 'accepted' })
     else refuse(context, key, each)
   }
-  // Without an answer a peer asks another member.
+  // A client that gets no answer tries another member.
   if (agreed !== undefined) for (const each of readers) giveState(context, key, each, agreed)
   if (!isKept) {
     if (made.length > 0) note(context, 'changes of clients made again')
@@ -303,33 +296,33 @@ export function roundEnded(context: StrongContext, { run, outcome, leader }: End
   return key === membersKey && made.length > 0 ? membersFromJson(agreed?.value?.members) : undefined
 }
 
-/** Begins with another state than the newest: what was built on that one is made again. */
+/** Replaces the newest state. Clients that built on the old one must redo their changes. */
 function beginWith(context: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
   const { made, holder } = queueOf(context, key)
   setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
   for (const each of holder === undefined ? made : [...made, holder]) refuse(context, key, each)
 }
 
-/** This member has changed or read a register itself. */
+/** Updates the queue after this member's own read or change. */
 export function followOwn(context: StrongContext, { run, outcome }: Ended): void {
   const { key } = run
   if (!context.strong.queues.has(key)) return
   const { holder, made, early } = queueOf(context, key)
-  // A leader shows only a part of the rows.
+  // A state from a leader omits most recorded operations, so clients cannot build on it.
   const agreed = outcome.kind === 'ok' && run.proxies === undefined ? outcome.value.hint.promised?.state : undefined
-  // Early changes wait for a round, which looks only while no state is known.
+  // Changes sent without a turn wait for a round, which starts only while no state is known.
   if (holder === undefined && made.length + early.length === 0 && under(context, key).round === undefined)
     setQueue(context, key, { base: agreed, newest: agreed })
   advance(context, key, run.work.kind === 'update' && !context.strong.running.some(each => each.key === key))
 }
 
-/** Looks whose turn has lasted too long, and tells those who wait that they are not forgotten. */
+/** Ends an overdue turn, and sends heartbeats to the waiting clients. */
 export function lookAtQueue(context: StrongContext, key: string): void {
   const now = context.moment.monotonicMs
   const queue = queueOf(context, key)
   const { holder, seen, lookedMs } = queue
   setQueue(context, key, { isTimed: false, seen: holder, lookedMs: now })
-  // Where this process was held up itself, what the peer has answered may still wait.
+  // A turn survives one check. If this process was stalled, the client's answer may already be waiting.
   if (holder !== undefined && holder === seen) {
     const isAwaited = queue.waiting.length > 0 || under(context, key).isOwn
     if (now - holder.sinceMs >= (isAwaited ? limitMs(context, queue, holder) : slowTurnMsMax))
@@ -340,7 +333,7 @@ export function lookAtQueue(context: StrongContext, key: string): void {
   const { waiting, made, early, readers, isTimed } = queueOf(context, key)
   const all = [...waiting, ...made, ...early, ...readers, ...(round?.made ?? []), ...(round?.readers ?? [])]
   for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
-    // Soon for the first time, then once in a while.
+    // The first heartbeat goes out at the next check, and later ones at intervals.
     const noticesAt = (ms: number) => (ms <= sinceMs ? -1 : Math.floor((ms - sinceMs) / queuedNoticeMs))
     if (noticesAt(now) > noticesAt(lookedMs))
       send<StrongMessage>(context, via ?? from, { to: 'strong', kind: 'queued', name })
@@ -352,16 +345,16 @@ export function lookAtQueue(context: StrongContext, key: string): void {
 }
 
 /**
- * Whether the other members seem to answer, or this one's own disk is as slow. Else clients are not kept from asking
- * another member.
+ * Returns true if the other members seem to answer, or this one is waiting for its own disk. Otherwise the heartbeats
+ * stop, so that clients try another member.
  */
 function hasMajority({ strong, voting, saved }: StrongContext, key: string): boolean {
   return voting.token > saved || !strong.running.some(run => run.key === key && run.patience.misses > 1)
 }
 
 /**
- * A peer has accepted the offer of another member, or a member says that a peer of its own wants nothing more. False
- * for anything else.
+ * Withdraws a request, because its client chose another member or the forwarding member cancelled it. Returns false if
+ * it is not queued.
  */
 export function dropAsk(context: StrongContext, from: string, name: AskName): boolean {
   const isIt = (each: QueuedClient | undefined) =>
@@ -380,7 +373,7 @@ export function dropAsk(context: StrongContext, from: string, name: AskName): bo
   return false
 }
 
-/** A peer has gone, or may not read any more what it has asked for: nobody waits for it. */
+/** Removes a peer that has disconnected or lost its read permission from all queues. */
 export function leaveQueues(context: StrongContext, peer: string): void {
   dropRelays(context, peer)
   const isOther = ({ from }: QueuedClient) => from !== peer
@@ -406,9 +399,7 @@ export function leaveQueues(context: StrongContext, peer: string): void {
   }
 }
 
-/**
- * Tells a peer to look again what is agreed on. It finds its own change there if it was made, else it makes it again.
- */
+/** Makes a client read the register again. It then finds its change applied, or redoes it. */
 export function refuse(context: StrongContext, key: string, client: QueuedClient): void {
   const { again } = queueOf(context, key)
   if (!again.includes(client.from)) setQueue(context, key, { again: [...again.slice(-clientsMax), client.from] })
@@ -424,7 +415,7 @@ function giveState(context: StrongContext, key: string, client: QueuedClient, st
   if (!deniesHidden(context, via ?? from, { key, name }, state)) answer(context, client, promised(state, client))
 }
 
-/** A state as a peer needs it: of the rows its own, and the newest, by which it is known what it has built on. */
+/** Returns a state with only two recorded operations: the client's own, and the newest, which identifies the state. */
 function promised(state: CasState<RegisterValue>, { name }: QueuedClient): StrongAnswer {
   const { replica } = operationIdParts(name.operation)
   const { value, version, places, dropped, rows } = state

@@ -1,11 +1,9 @@
 /**
- * What peers without a vote ask a member to do to strong data: the member looks for them, lets them have their turn,
- * and takes what they have made.
+ * Serves the strong operations of clients, which are peers without a vote. `client-queue.ts` has their queue.
  *
- * To such a peer a member is an acceptor that always knows what is agreed on: it answers `prepare` with the state that
- * the peer may build on, and `accept` when its change is agreed on. The peer's ballots mean nothing here. An acceptor
- * could not judge what such a peer wants: a value that it holds already may be old, and under a new ballot it would
- * replace a newer one. Left out: the queue (`client-queue.ts`).
+ * To a client, a member acts as a single acceptor. It answers `prepare` with the state to build on, and `accept` once
+ * the change is agreed on. The client's ballots are ignored. Real acceptors could not authorize a client: it could
+ * resend an old value that they still hold, and overwrite a newer one under a higher ballot.
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -22,7 +20,7 @@ import type { RegisterValue } from './register-value'
 import { trimRows } from './results'
 import type { QueuedClient, StrongContext, StrongSettings } from './state'
 
-/** Does what a peer without a vote asks for. False for any other message. */
+/** Handles a client's message. Returns false for any other message. */
 export function servesClient(
   context: StrongContext,
   settings: StrongSettings,
@@ -43,17 +41,17 @@ export function servesClient(
     return true
   }
   if (message.kind === 'ask') send<StrongMessage>(context, from, { to: 'strong', kind: 'proxy offer', name })
-  // A program that knows no proxies asks all members, of which only one could give it a turn that it uses.
+  // Earlier releases send to all members. They could use only one member's turn, so they get none.
   const asksAll = message.kind === 'ask'
   const via = voters.includes(from) ? from : undefined
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
-  // Of peers behind another member nothing is known but what they write as.
+  // A forwarded client is known only by its writer id.
   const who = via === undefined ? from : `${via} ${operationIdParts(name.operation).replica}`
   const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: context.moment.monotonicMs }
   if (!enter(context, key, client, ask.kind)) return true
   if (ask.kind === 'accept') {
-    // A peer that has not asked for a turn builds on its last change, which was agreed on.
+    // A client that skips `prepare` builds on its last change, which was agreed on.
     const isAgreed = message.kind === 'ask' || name.call === 1
     make(context, settings, { key, client, asked: ask.value, isAgreed })
   }
@@ -62,8 +60,8 @@ export function servesClient(
 }
 
 /**
- * Whether a peer that may only read asks for a turn to write. It gets one if it asks again: there may be nothing that
- * it would change.
+ * Returns true for a read-only client's first request for a turn. Its retry gets one, because the update may change
+ * nothing.
  */
 function getsNoTurn(
   { strong }: StrongContext,
@@ -75,7 +73,7 @@ function getsNoTurn(
   return isReadOnly(changeFilter, key, from, strong.acceptors.get(key)?.value?.value)
 }
 
-/** Takes what peers have made without a turn, now that this member has looked. */
+/** Applies the changes that were sent without a turn, once a round has read the current state. */
 export function takeEarly(context: StrongContext, settings: StrongSettings, key: string): void {
   const { early, newest } = queueOf(context, key)
   if (early.length === 0 || newest === undefined) return
@@ -83,16 +81,16 @@ export function takeEarly(context: StrongContext, settings: StrongSettings, key:
   for (const { asked, ...client } of early) make(context, settings, { key, client, asked, isAgreed: true })
 }
 
-/** What a peer has made of the state that it was given. */
+/** A state that a client proposes. */
 interface Made {
   readonly key: string
   readonly client: QueuedClient
   readonly asked: CasState<RegisterValue>
-  /** Whether that state was certainly agreed on. */
+  /** True if the state that it is based on was certainly agreed on. */
   readonly isAgreed: boolean
 }
 
-/** Takes the state that a peer has made of the newest one, as the next one. */
+/** Checks a client's proposed state, and adds it to the next round. */
 function make(context: StrongContext, settings: StrongSettings, { key, client, asked, isAgreed }: Made): void {
   const queue = queueOf(context, key)
   const { from, via, name } = client
@@ -105,14 +103,14 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
     return
   }
   const standing = found && standingOf(asked, name.operation, found)
-  // Without a turn nobody comes before those who wait for one. What was made in a turn of another member, or in one
-  // that is over, may be built on what was never agreed on, and a state does not show that.
+  // A change without a turn must not overtake waiting clients. One from an expired turn or another member's turn may
+  // build on a state that was never agreed on, which cannot be detected.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
   const wanted = found && standing === 'next' ? { key, from, found, asked } : undefined
   const { data = [], reason } = wanted
     ? (retypingChange(context, settings, wanted) ?? filteredChange(context, changeFilter, wanted))
     : {}
-  // Nobody needs a turn to be told that it may only read.
+  // Rejecting a read-only client needs no turn.
   const mayPass =
     isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found?.value))
   if (found === undefined || standing === 'outdated' || !mayPass) {
@@ -133,7 +131,7 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
     deny(context, via ?? from, 'strong', name, reason)
     return
   }
-  // Whoever may not write may still find out that there is nothing to change. It is not remembered.
+  // A client without write permission may still run an update that changes nothing. It is not recorded.
   if (reason !== undefined) {
     add(true)
     return

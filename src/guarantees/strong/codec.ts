@@ -22,7 +22,7 @@ export function readBallot(from: BlobReader): Ballot {
   return ballotOf(from.head.uint(), readText(from))
 }
 
-/** Undefined, when nothing was written or accepted yet, is a state too. */
+/** The first number is 0 without a state, 1 for a state without a value, and 2 otherwise. */
 export function writeCasState(to: BlobWriter, state: CasState<Entries> | undefined): void {
   const { head } = to
   head.uint(state === undefined ? 0 : state.value === undefined ? 1 : 2)
@@ -95,7 +95,7 @@ export function writeEntries(to: BlobWriter, value: Entries): void {
 
 export function readEntries(from: BlobReader, hasTails: boolean): Entries {
   const { head } = from
-  // A copy: what is kept must not hold the whole message.
+  // Copied, so that a stored entry does not keep the whole message in memory.
   const readBytes = (): Uint8Array => copyBytes(from.blob())
   const readTail = (): LogTail => new LogTail(head.uint(), head.list(readBytes))
   const names: string[] = []
@@ -116,11 +116,11 @@ export function readEntries(from: BlobReader, hasTails: boolean): Entries {
   return recordOf(names, entries) as Entries
 }
 
-/** Tells the records of acceptors and members from each other and from anything else. */
+/** Magic numbers that identify the kind of a record. */
 const acceptorMark = 0x53a1
 const registerMark = 0x53a3
 
-/** What an acceptor has on disk. */
+/** Encodes the record of an acceptor. */
 export function encodeAcceptor({ promised, accepted, value }: StrongAcceptor): Uint8Array {
   return checked(acceptorMark, to => {
     writeBallot(to, promised)
@@ -136,7 +136,7 @@ export function decodeAcceptor(bytes: Uint8Array): StrongAcceptor {
   })
 }
 
-/** A register as a whole, as an engine holds it. */
+/** Encodes a register for a database engine. */
 export function encodeRegister(state: CasState<RegisterValue>): Uint8Array {
   return checked(registerMark, to => writeCasState(to, state))
 }

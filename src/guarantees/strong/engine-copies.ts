@@ -15,24 +15,23 @@ import type { RegisterValue } from './register-value'
 /** Reads the register of a key. */
 export type CopyReader = (key: string, options: CopyOptions) => Promise<Outcome<CopyRead<RegisterValue>>>
 
-/** What it needs. */
 export interface CopyParts {
   readonly copies: EngineCopies
   readonly waiters: Waiters
   readonly nameOf: (key: string) => string
 }
 
-/** How long a copy is awaited without a deadline. */
+/** The time to wait for a read replica if the caller sets no deadline. */
 const awaitedMs = 10_000
 
-/** Reads copies. `moved` says that this store has seen more than any copy is known to have. */
+/** Call `moved` after each operation on the primary, which may have shown data that the read replicas lack. */
 export function copyReader({ copies, waiters, nameOf }: CopyParts): {
   readonly read: CopyReader
   readonly moved: () => void
 } {
-  /** How often this store has seen more, and which of these times is in `seen`. */
+  /** The number of calls of `moved`, and how many of them `seen` covers. */
   let [moves, placed] = [0, 0]
-  /** Together all that was seen. Only the engine can say which is later. */
+  /** These positions cover all that this store has seen. Only the engine can compare them. */
   let seen: readonly EnginePosition[] = []
 
   async function find(
@@ -45,7 +44,7 @@ export function copyReader({ copies, waiters, nameOf }: CopyParts): {
       const position = await copies.position({ deadlineMs })
       if (position.kind === 'failed') return position
       placed = Math.max(placed, move)
-      // Others may have read something newer meanwhile.
+      // Concurrent reads may have added later positions.
       seen = [...seen.filter(each => !before.includes(each)), position.value]
     }
     const since = token === undefined ? seen : [...seen, token]

@@ -1,9 +1,10 @@
 /**
- * One operation on strong data in an engine: read, change, compare-and-set, until it is done or nobody waits any more.
+ * One strong operation in a database engine: read, change and compare-and-set, until it succeeds or the caller stops
+ * waiting.
  *
- * An `unknown` of the engine is followed by a read: the registers say whether the operation is in them. What was sent
- * and not answered can no longer take effect once a register has another revision. So it is done once, however often it
- * is sent. Left out: its turn and its name (`engine.ts`), and what registers hold (`engine-registers.ts`).
+ * After an `unknown` write, a read shows whether the registers record the operation. An unanswered write can no longer
+ * take effect once a register has another revision. So an operation is applied at most once, however often it is sent.
+ * `engine.ts` queues operations and assigns their ids.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
@@ -13,33 +14,33 @@ import type { EngineOutcome, EngineSwap, EngineWrite } from '../../store/engine-
 import { bytesOfRegister, changed, dataOf, type Register } from './engine-registers'
 import type { RegisterChange } from './messages'
 
-/** An operation that goes on. */
+/** The mutable state of a running operation. */
 export interface Running {
-  /** Undefined for a read, and before it has a name. */
+  /** Undefined for a read, and until an update starts. */
   id: OperationId | undefined
-  /** Whether an earlier call may have tried it. */
+  /** True if an earlier call may have attempted it. */
   readonly isRetry: boolean
-  /** The places of the registers before it was tried for the first time, once that is known. */
+  /** The operation count of each register before the first attempt, once it is known. */
   since: readonly number[] | undefined
-  /** Whether something was sent that may still take effect. */
+  /** True if a write was sent that may still take effect. */
   isOpen: boolean
-  /** Nobody waits any more: nothing is sent from now on. */
+  /** True once the caller has stopped waiting. Nothing more is sent. */
   isOver: boolean
-  /** What went wrong last. */
+  /** The reason for the latest failure. */
   problem: string
 }
 
-/** What an operation works with: the registers that it concerns. */
+/** Access to the registers of one operation. */
 export interface Registers {
   /** Returns the engine's limit for one register. */
   readonly bytesMax: () => number
   readonly placeOf: (name: string) => number
-  /** As this store has left them, if nobody is known to have come since. */
+  /** Returns the registers as this store last wrote them, unless another writer is likely to have changed them. */
   readonly remembered: () => readonly Register[] | undefined
-  /** As they are; undefined when the engine has not answered. */
+  /** Resolves to undefined if the engine does not answer. */
   readonly read: () => Promise<readonly Register[] | undefined>
   readonly write: (writes: readonly EngineWrite[]) => Promise<EngineOutcome<EngineSwap>>
-  /** Reads and writes while nobody else does, where the engine can lock. */
+  /** Reads and writes under a lock, if the engine has locks. */
   readonly update?:
     | ((make: (found: readonly Register[]) => readonly EngineWrite[] | undefined) => Promise<EngineOutcome<unknown>>)
     | undefined
@@ -47,11 +48,11 @@ export interface Registers {
   readonly random: () => number
 }
 
-/** How long others are left alone after a conflict, and the engine after a failure, at first. */
+/** The first backoff after a conflict, and after a failure of the engine. */
 const conflictMs = 4
 const failureMs = 40
 
-/** Reads until there is an answer. */
+/** Retries until the engine answers. */
 export async function runRead(run: Running, { read, pause, random }: Registers): Promise<Outcome<NodeReply>> {
   for (let failures = 1; !run.isOver; failures++) {
     const registers = await read()
@@ -62,7 +63,7 @@ export async function runRead(run: Running, { read, pause, random }: Registers):
   return failed(run.problem)
 }
 
-/** Changes the registers, once. */
+/** Applies a change at most once. */
 export async function runUpdate(
   run: Running & { readonly id: OperationId },
   make: RegisterChange,
@@ -95,26 +96,26 @@ export async function runUpdate(
     if (next.writes === undefined && (isFresh || next.outcome.kind !== 'ok')) return next.outcome
     sent = found
     found = undefined
-    // What changes nothing is a read, and what is remembered may be old.
+    // An update that changes nothing is a read, so it cannot rely on cached registers.
     if (next.writes === undefined || run.isOver) continue
     const wasOpen = run.isOpen
     run.isOpen = true
     const swap = await write(next.writes)
     if (swap.kind === 'ok' && swap.value.kind === 'swapped') return next.outcome
-    // What was sent before it may still be under way, or be what has changed the register.
+    // An earlier write may still be in flight, or may be the one that changed the register.
     if (swap.kind !== 'unknown') run.isOpen = wasOpen
     mayBeDone ||= swap.kind === 'unknown'
     // No attempt has taken effect, so rows that were dropped meanwhile are not its own.
     if (!mayBeDone) run.since = undefined
-    // Whoever has failed often goes before others: its pauses become shorter again.
+    // The backoff shrinks again after many conflicts, so that a starved writer gets priority.
     if (++troubles > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(troubles - 1, 10 - troubles)), random()))
   }
   return ended(run, run.problem)
 }
 
 /**
- * Changes the registers while nobody else does. Without an outcome the engine has not answered, and what was `sent` may
- * be open.
+ * Changes the registers under a lock. Without an outcome the engine has not answered, and the write may still take
+ * effect.
  */
 async function runLocked(
   run: Running & { readonly id: OperationId },
@@ -146,7 +147,7 @@ async function runLocked(
   return { sent: found }
 }
 
-/** What an operation has come to when nobody waits any more. */
+/** Stops an operation, and returns `unknown` if it may still take effect. */
 export function ended(run: Running, reason: string): Outcome<NodeReply> {
   run.isOver = true
   return run.id !== undefined && run.isOpen ? unknown(run.id, reason) : failed(reason)
@@ -156,7 +157,7 @@ function isAnother(found: readonly Register[], sent: readonly Register[]): boole
   return found.some(({ entry }, at) => entry.revision !== sent[at]?.entry.revision)
 }
 
-/** What is answered, and what must be written before; without writes it holds already. */
+/** Returns the outcome, and the writes that must succeed first, if any. */
 function nextOf(
   run: Running & { readonly id: OperationId },
   make: RegisterChange,
@@ -175,6 +176,6 @@ function nextOf(
   }
   const first = applied[0] as Extract<(typeof applied)[number], { kind: 'done' }>
   const outcome = ok<NodeReply>({ kind: 'updated', result: first.result, version: first.version })
-  // While something is open, a write is what keeps it from taking effect later.
+  // Even an unchanged value is written while an earlier write is unanswered, so that it cannot take effect later.
   return { outcome, writes: first.isAgain || (isSame && !run.isOpen) ? undefined : writes }
 }

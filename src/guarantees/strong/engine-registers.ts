@@ -1,9 +1,8 @@
 /**
- * What an operation on strong data makes of the registers that an engine holds: pure, so that it can be done again.
+ * Applies a strong operation to the registers of a database engine. The functions are pure, so they can be retried.
  *
- * The same registers as those of CASPaxos (`quorum/protocols/cas-state.ts`), each with the last operation of every
- * writer. Several registers are changed as one where the engine has transactions: then the operation stands in each of
- * them.
+ * As in CASPaxos (`quorum/protocols/cas-state.ts`), a register has a row with each writer's last operation. A
+ * transaction over several registers is recorded in each of them.
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
@@ -14,26 +13,25 @@ import type { RegisterValue } from './register-value'
 import { checkData, fieldOfEntry } from './register-value'
 import { trimRows, withinBytes } from './results'
 
-/** A register with what the engine says of it. */
+/** A decoded register with its entry in the engine. */
 export interface Register {
   readonly entry: EngineEntry
   readonly state: CasState<RegisterValue>
 }
 
-/** What is done. */
 export interface Change {
   readonly id: OperationId
   readonly make: RegisterChange
-  /** The places of the registers before it was tried for the first time. */
+  /** The operation count of each register before the first attempt. */
   readonly since: readonly number[]
-  /** Which of the registers a datum belongs to; -1 for a name that this program does not know. */
+  /** Returns the index of a field's register, or -1 for a field that the schema lacks. */
   readonly placeOf: (name: string) => number
 }
 
 /** How many writers' last operations a register remembers. */
 const rowsMax = 128
 
-/** What the engine holds. Throws `DecodeError` when it is something else. */
+/** Throws `DecodeError` if the entry is not a register. */
 export function registerOf(entry: EngineEntry): Register {
   return { entry, state: entry.value === undefined ? emptyCasState() : decodeRegister(entry.value) }
 }
@@ -61,7 +59,7 @@ export function dataOf(registers: readonly Register[]): RegisterValue {
   return Object.assign({}, ...registers.map(({ state }) => state.value))
 }
 
-/** The registers after a change; all have it, or none. The function is called once, and throws what it throws. */
+/** Applies a change to all registers or to none. Its function runs once, and its errors propagate. */
 export function changed(registers: readonly Register[], change: Change): readonly Applied<RegisterValue, unknown>[] {
   const { id, make, since, placeOf } = change
   const before = dataOf(registers)
@@ -82,7 +80,7 @@ export function changed(registers: readonly Register[], change: Change): readonl
   )
 }
 
-/** The data that belong to one of several registers; the same reference when none of them is another. */
+/** Returns the entries of one of several registers, or `before` itself if none has changed. */
 function partOf(data: RegisterValue, before: RegisterValue, isOurs: (name: string) => boolean): RegisterValue {
   const names = Object.keys(data).filter(name => Object.hasOwn(before, name) || isOurs(name))
   const isSame = names.every(name => data[name] === before[name])

@@ -1,7 +1,6 @@
 /**
- * Strong data in an engine instead of among the members: who is asked, in which turn, under which name.
- *
- * Left out: how one operation goes (`engine-operation.ts`).
+ * Keeps strong fields in a database engine instead of on the members. This file queues operations, assigns their ids
+ * and caches registers. `engine-operation.ts` runs each one.
  */
 
 import { duration } from '../../core/base/duration'
@@ -23,14 +22,14 @@ import { checkTypes } from './engine-types'
 import type { OtherVersions } from './field-data'
 import type { RegisterChange } from './messages'
 
-/** Of how many operations with an unknown outcome it is remembered when they were begun. */
+/** The number of `unknown` operations whose starting position is remembered for a retry. */
 const unresolvedMax = 1000
 
-/** What is asked of the registers of these keys. Without a change it is a read. */
+/** A request for the registers of these keys. Without `change` it is a read. */
 export interface EngineAsk {
   readonly keys: readonly string[]
   readonly change?: RegisterChange
-  /** Whether it is tried without an end, unless a deadline is given. */
+  /** True if it retries indefinitely, unless the caller sets a deadline. */
   readonly isQueued: boolean
 }
 
@@ -45,13 +44,12 @@ export interface EngineStrong {
   readonly nameOf: (key: string) => string
   /** Returns how many updates of a register have ended here. */
   readonly updates: (key: string) => number
-  /** Reads a register from a copy that lags behind, where the engine has some. */
+  /** Reads a register from a read replica, if the engine has any. */
   readonly copies: CopyReader | undefined
-  /** Why the engine did not answer last; undefined when it did. */
+  /** Returns why the last call of the engine failed, or undefined if it succeeded. */
   readonly problem: () => string | undefined
 }
 
-/** What strong data in an engine need. */
 export interface EngineStrongParts {
   readonly engine: StrongEngine
   readonly store: string
@@ -59,7 +57,7 @@ export interface EngineStrongParts {
   readonly clock: Clock
   readonly random: () => number
   readonly waiters: Waiters
-  /** A name that no other life of any store has. */
+  /** Returns a writer id that is unique across stores and restarts. */
   readonly writer: () => string
 }
 
@@ -73,9 +71,9 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const silence = `The engine ${engine.label} has not answered yet.`
   /** When an update succeeded last. */
   let doneMs = Number.NEGATIVE_INFINITY
-  /** The registers as this store has left them: an update that nobody else came before needs no read. */
+  /** The registers as this store last wrote them, so that an uncontended update needs no read. */
   const known = new Map<string, Register>()
-  /** Their revisions then, also where somebody is likely to have come since. */
+  /** The revisions after this store's last locked update, to detect other writers. */
   const left = new Map<string, string>()
   const unresolved = new Map<OperationId, Running['since']>()
   const updates = new Map<string, number>()
@@ -110,10 +108,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     }
   }
 
-  /**
-   * Remembers what it leaves only if nobody came since the last time: where many change a register, that would be out
-   * of date.
-   */
+  /** Caches the result only if no other store has written since the last update. Under contention it would be stale. */
   async function update(
     run: Running,
     keys: readonly string[],
@@ -142,7 +137,10 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     run.problem = problem ?? run.problem
   }
 
-  /** After an unknown outcome operations go under another name, so that its row stays for who resumes it. */
+  /**
+   * A register records only each writer's last operation. So the writer id changes after `unknown`, which keeps that
+   * operation resumable.
+   */
   function named(run: Running): Running & { readonly id: OperationId } {
     run.id ??= operationId(unknowns === 0 ? writer() : `${writer()}~${unknowns}`, ++asked)
     return run as Running & { readonly id: OperationId }
@@ -167,7 +165,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
       try {
         outcome = await (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers))
       } catch (error) {
-        // A function that gives no plain data, or a register that is none.
+        // The function returned something other than plain data, or the entry is not a register.
         outcome = ended(run, `${engine.label}: ${error instanceof Error ? error.message : String(error)}`)
       }
       waiters.settle()
@@ -175,7 +173,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     const over = (reason: string) => ended(run, `${run.problem} ${reason}`)
     const startMs = clock.monotonicMs()
     let turnMs: number | undefined
-    /** Its time starts with its turn, as long as the operations before it succeed. */
+    /** The timeout starts when the operation leaves the queue, as long as those before it succeed. */
     function expire(): void {
       const leftMs = (turnMs ?? Math.max(startMs, doneMs)) + timing.triedMs() - clock.monotonicMs()
       if (leftMs > 0) cancel = clock.after(leftMs, expire, false)
@@ -216,15 +214,14 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
 /** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */
 interface EngineQueue {
   /**
-   * Calls `start` when all who came before on any of these keys have left. Gives back how to leave, which also gives a
-   * place up.
+   * Calls `start` once all earlier entries for these keys have left. Returns a function that leaves, even before the
+   * start.
    */
   readonly enter: (keys: readonly string[], start: () => void) => () => void
 }
 
-/** An empty queue. */
 function engineQueue(): EngineQueue {
-  /** For each key who came last, until it has left. */
+  /** The last entry of each key, until it has left. */
   const last = new Map<string, Promise<void>>()
   return {
     enter(keys, start) {
@@ -234,7 +231,7 @@ function engineQueue(): EngineQueue {
         leave = resolve
       })
       const before = Promise.all(keys.map(key => last.get(key)))
-      // Who gives up its place does not let those behind it overtake those before it.
+      // An entry that leaves early must not let later entries overtake earlier ones.
       const done = before.then(() => left)
       for (const key of keys) last.set(key, done)
       void before.then(() => {

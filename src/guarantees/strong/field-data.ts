@@ -2,8 +2,8 @@
  * Reads and writes one field of a register: a plain value for `register`, a log for maps and sets, and otherwise an
  * encoded replica.
  *
- * An encoded replica has its layout beside it. To acceptors, engines and release 4cafbd4, that is one more field of the
- * group.
+ * An encoded replica is stored with its layout, which describes its type. To acceptors, engines and release 4cafbd4,
+ * that is one more field of the group.
  */
 
 import { uint32At } from '../../codec/checksum'
@@ -81,7 +81,7 @@ const isSealed = /* @__PURE__ */ memoByIdentity(isWhole)
 const looksEncoded = (datum: StrongDatum): boolean =>
   datum instanceof RowLog || (datum instanceof Uint8Array && isSealed(datum))
 
-/** Returns the datum of a field, unless it was written as another kind of type. */
+/** Returns the entry of a field. Throws if it was written as another kind of type. */
 function checkedDatum(field: TypedField, data: RegisterValue): StrongDatum | undefined {
   const datum = datumIn(data, field.name)
   if (datum === undefined || (datum instanceof RowLog && hasOwnLayout(field, data))) return datum
@@ -187,16 +187,13 @@ export function isReadable(field: TypedField, data: RegisterValue, versions: Oth
   }
 }
 
-/**
- * Returns the data with another datum for a field. A plain value needs a layout only if it could be mistaken for an
- * encoded replica.
- */
+/** Replaces the entry of a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
 export function withDatum({ name, type }: TypedField, data: RegisterValue, datum: StrongDatum): RegisterValue {
   if (datumIn(data, name) === datum) return data
   return withEntry(data, name, datum, looksEncoded(datum) ? layoutText(type) : undefined)
 }
 
-/** The same for a field whose type need not be known. */
+/** Replaces the entry and layout of a field whose type need not be known. */
 export function withEntry(
   data: RegisterValue,
   name: string,
@@ -206,7 +203,7 @@ export function withEntry(
   const next = { ...data, [name]: datum }
   if (layout !== undefined) next[layoutEntry(name)] = layout
   else delete next[layoutEntry(name)]
-  // In a full group, layouts make room for data. The fingerprint of an encoded replica still tells its type.
+  // In a full group, layouts make room for data. The fingerprint of an encoded replica still identifies its type.
   const entries = Object.keys(next)
   if (entries.length <= namesMax) return next
   const spare = entries.filter(entry => {
@@ -265,7 +262,7 @@ export function openField(field: TypedField, data: RegisterValue, versions: Othe
   return { type: editedType(field.type), found, replica }
 }
 
-/** Returns the data after any number of changes have made `after` of an open field. */
+/** Stores `after`, the result of any number of changes of an open field. */
 export function withReplica(
   field: TypedField,
   data: RegisterValue,

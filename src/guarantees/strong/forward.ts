@@ -1,10 +1,9 @@
 /**
- * Passes on what peers without a vote ask, so that those of all members are in one queue: that of the first member that
- * can be reached. Members that all ran rounds for their own clients would void each other's.
+ * Forwards clients' requests to the first reachable member, so that all clients share one queue. Members that each ran
+ * rounds for their own clients would keep preempting each other.
  *
- * The answers come back the same way. If the first member is silent, the next one takes its place, or this one. Where
- * changes are filtered, this member does that before it passes them on: only it knows the rights of its peers, and the
- * others believe it.
+ * Answers return through the forwarding member. If the first member is silent, the next one takes over. The change
+ * filter runs before forwarding, because only this member knows its clients' permissions.
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
@@ -22,12 +21,12 @@ import { queuedNoticeMs } from './patience'
 import type { StrongContext } from './state'
 import { type Relay, type StrongSettings, strongWith } from './state'
 
-/** After so long without an answer a member counts as silent, at least. */
+/** The minimum time without an answer after which a member counts as silent. */
 const silentMs = 400
-/** How long nothing is passed on to a silent member. */
+/** Returns how long a silent member is skipped. */
 const avoidMs = (context: StrongContext, member: string) => Math.max(2000, 2 * answerWaitMs(context, [member]))
 const relaysMax = 10_000
-/** How often silent members are looked for. */
+/** The interval of the check for silent members. */
 const lookMs = 200
 const looksMax = 1
 
@@ -35,7 +34,7 @@ type Asked = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 
 const relayOf = ({ operation, attempt }: Asked['name']) => `${operation} ${attempt}`
 
-/** Whether what a peer asks was passed on to another member, or rejected before. */
+/** Returns true if a client's request was forwarded, or answered here instead. */
 export function passesOn(
   context: StrongContext,
   { changeFilter, keys }: StrongSettings,
@@ -49,7 +48,7 @@ export function passesOn(
   const { name } = message
   const id = relayOf(name)
   const before = strong.relays.get(id)
-  // It has asked another member before, which was silent.
+  // The client began at another member, which was silent.
   if (before === undefined && name.call > 1) return false
   const now = moment.monotonicMs
   const isSilent =
@@ -70,7 +69,7 @@ export function passesOn(
   }
   const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
   if (passed !== undefined) {
-    // A peer that must look again keeps its relay, so that its next ask joins the common queue.
+    // A client that must reread keeps its relay, so that its next request joins the shared queue.
     const [isRead, isAnswered] = [message.ask.ballot.counter === 0, passed === 'outdated']
     relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: now, looks: 0, given: before?.given })
     const [oldest] = relays.keys()
@@ -91,7 +90,7 @@ function lookLater(context: StrongContext): void {
   setTimer(context, ['strong', 'relays'], lookMs)
 }
 
-/** Tells peers to ask again when the member that their request was passed on to is silent. */
+/** Makes clients retry if the member that has their request is silent. */
 export function lookAtRelays(context: StrongContext): void {
   const { strong, moment } = context
   const relays = new Map(strong.relays)
@@ -99,9 +98,9 @@ export function lookAtRelays(context: StrongContext): void {
   for (const [id, relay] of strong.relays) {
     const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
-    // Time alone says nothing where this process was held up itself: then answers still wait.
+    // A relay survives one check. If this process was stalled, the answer may already be waiting.
     if (looks < looksMax || moment.monotonicMs - sinceMs < answerWaitMs(context, [to])) {
-      // The peer cannot know how far the other member is.
+      // The client does not know the latency to the other member, so it needs a heartbeat.
       if (looks % (queuedNoticeMs / lookMs) === looksMax)
         send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
       relays.set(id, { ...relay, looks: looks + 1 })
@@ -115,7 +114,7 @@ export function lookAtRelays(context: StrongContext): void {
   if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(context)
 }
 
-/** Tells a peer that what it builds on may be old. */
+/** Refuses a client's ballot, so that it reads the register again. */
 function mustLook(context: StrongContext, from: string, name: Asked['name']): void {
   send<StrongMessage>(context, from, {
     to: 'strong',
@@ -126,8 +125,8 @@ function mustLook(context: StrongContext, from: string, name: Asked['name']): vo
 }
 
 /**
- * What is passed on of what a peer asks. It is answered here if it must look again (`outdated`), or may not write that
- * (undefined).
+ * Applies the change filter, and returns the message to forward. If the client must reread (`outdated`) or is denied
+ * (undefined), it is answered here.
  */
 function permitted(
   context: StrongContext,
@@ -142,7 +141,7 @@ function permitted(
     const isRead = name.call === 1 && isReadOnly(changeFilter, key, from, held?.value)
     return isRead ? { ...message, ask: { ...ask, ballot: noBallot } } : message
   }
-  // Without a turn it builds on its last change, which this member mostly has, too.
+  // A client that skips `prepare` builds on its last change, which this member usually has too.
   const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
   const standing = found && standingOf(ask.value, name.operation, found)
   if (found === undefined || standing === 'outdated') {
@@ -152,19 +151,19 @@ function permitted(
   if (standing !== 'next') return message
   const { data, reason } = filteredChange(context, changeFilter, { key, from, found, asked: ask.value })
   if (reason === undefined) return message
-  // There is nothing that it would change: that is a read.
+  // An update that changes nothing is forwarded as a read.
   if (data.length === 0) return { ...message, ask: { ...ask, value: found } }
   note(context, 'strong change rejected')
   deny(context, from, 'strong', name, reason)
   return undefined
 }
 
-/** Tells a member that nothing more comes of what was passed on to it. */
+/** Withdraws a forwarded request. */
 function giveUp(context: StrongContext, { to, name }: Relay): void {
   send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name })
 }
 
-/** Whether a message was the answer to what was passed on; the peer has it now. */
+/** Relays the answer to a forwarded request. Returns false for any other message. */
 export function passesBack(context: StrongContext, from: string, message: StrongMessage): boolean {
   if (message.kind === 'ask' || message.kind === 'proxy ask') return false
   const id = relayOf(message.name)
@@ -182,7 +181,7 @@ export function passesBack(context: StrongContext, from: string, message: Strong
   return true
 }
 
-/** Forgets what was passed on for a peer, or to it. */
+/** Forgets the requests that were forwarded for a peer, or to it. */
 export function dropRelays(context: StrongContext, peer: string): void {
   const { relays } = context.strong
   const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)

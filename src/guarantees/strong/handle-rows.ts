@@ -30,7 +30,7 @@ export interface LiveRows<Shown> extends Rows<Shown> {
   readonly reason?: string
 }
 
-/** The further method of the handle of a strong map. */
+/** The additional method of a strong map's handle. */
 export interface StrongRows<T extends AnyCrdt> {
   /**
    * Returns the rows that a filter selects, as a live value. In a field that loads on demand, a subscriber receives

@@ -1,9 +1,8 @@
 /**
- * Runs the functions that strong data is changed by. During development, warns when one reads a value of a weaker
- * guarantee: the value may be out of date, and another one when the function runs again.
+ * Warns during development when the function of a strong change reads a field with a weaker guarantee. That value may
+ * be stale, and may differ when the function runs again.
  *
- * One warning per call site: the places in the code from the function to the read. So a retry does not warn again, nor
- * do later calls.
+ * There is one warning per call site, identified by the stack from the function to the read.
  */
 import { show } from '../../core/base/error'
 import { type ReadReport, reporting } from '../../development/weaker-reads'
@@ -13,7 +12,7 @@ import { logWarning } from '../../store/platform'
 const sitesMax = 1000
 const warned = new Set<string>()
 
-/** The function `f` of `caller`, such as `stock.update`, with warnings. */
+/** Wraps `f` with warnings that name `caller`, such as `stock.update`. */
 export function watched<Args extends readonly unknown[], R>(caller: string, f: (...args: Args) => R): typeof f {
   return (...args) => {
     if (isProduction()) return f(...args)
@@ -22,10 +21,7 @@ export function watched<Args extends readonly unknown[], R>(caller: string, f: (
   }
 }
 
-/**
- * Bundlers replace the whole expression. Where there is neither `process` nor a bundler, nobody says that this is
- * development.
- */
+/** Bundlers replace the whole expression. Without a bundler or `process`, production is assumed. */
 function isProduction(): boolean {
   try {
     return process.env.NODE_ENV === 'production'
@@ -46,8 +42,7 @@ const marked = {
 
 function warnOnce(caller: string, field: string, guarantee: string): void {
   const lines = callSite()
-  // A function that calls itself is one call site, however deep it is. Built-in functions have no place, and optimized
-  // code omits them.
+  // Repeated frames are ignored, so recursion is one call site. So are built-in frames, which optimized code omits.
   const places = lines.filter(line => /:\d+\)?$/.test(line))
   const site = places.length > 0 ? [...new Set(places)].join() : `${caller} ${field}`
   if (warned.has(site) || warned.size >= sitesMax) return
@@ -69,7 +64,7 @@ function warnOnce(caller: string, field: string, guarantee: string): void {
 function callSite(): readonly string[] {
   const limit = Error as { stackTraceLimit?: number | undefined }
   const before = limit.stackTraceLimit
-  // V8 keeps ten lines if nothing is said, too few when the function reads through functions of its own.
+  // V8 keeps ten frames by default, too few for a read inside nested helpers.
   limit.stackTraceLimit = 100
   const lines = new Error().stack?.split('\n') ?? []
   limit.stackTraceLimit = before

@@ -173,7 +173,7 @@ export async function ready(): Promise<{ readonly runtime: typeof runtime; reado
   return { runtime, updateGroup }
 }
 
-/** What `open` loads for such fields. */
+/** The code that `open` loads for strong fields. */
 const runtime: Runtime<Strong<AnyCrdt>> = {
   check(fields, plan) {
     for (const { name, key, type, datum } of fields) {
@@ -252,7 +252,6 @@ function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: u
   return real() || late
 }
 
-/** The handle of a strong register. */
 export function registerHandle<V>(context: StoreContext, place: StrongField): Methods<StrongRegisterHandle<V>> {
   return {
     read: options => read(context, place, options) as Promise<Outcome<V>>,
@@ -271,7 +270,6 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): Me
   }
 }
 
-/** The handle of any other strong datum. */
 function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): Methods<StrongHandle<T>> {
   const name = place.label
   return {
@@ -334,7 +332,7 @@ function checkedFor<V>(name: string, value: V): V {
   )
 }
 
-/** What an update gives, which is no promise: nobody would wait for it, and nothing would be changed. */
+/** Rejects a promise, which would never be awaited and so would change nothing. */
 function atOnce<T>(given: T): T {
   refusePromise(
     given,
@@ -395,9 +393,8 @@ async function readCopy(
 }
 
 /**
- * Changes registers. What `change` throws is thrown, and has changed nothing; but where an earlier run may have changed
- * something, the outcome says so. `resultIn` returns the result of the change that left some data, if the data tells
- * it.
+ * Changes registers. An error of `change` is rethrown, unless an earlier attempt may have had an effect. `resultIn`
+ * recomputes the result of a change from the data that it left.
  */
 async function update(
   context: StoreContext,
@@ -418,13 +415,13 @@ async function update(
       const stored =
         context.strong && hasLogs(next) ? withoutLogs(places, next, versionsKnownTo(context.state())) : next
       const checked = next === data ? data : checkData(stored)
-      // An engine has limits of its own, and says so.
+      // An engine enforces its own limits.
       if (context.strong === undefined) checkSize(data, checked)
       if (result !== undefined) runs.push([result])
-      // A register keeps null, and no undefined.
+      // The result is wrapped in an array, because a register cannot store undefined.
       return { data: checked, result: result === undefined ? [] : [result] }
     } catch (error) {
-      // A step does not throw: the register is agreed on as it is, and the caller is told.
+      // A node's step must not throw. So the register is agreed on unchanged, and the error is rethrown afterwards.
       thrown = { error }
       return { data, result: null }
     }
@@ -457,7 +454,7 @@ async function update(
 const resultDropped =
   'The operation was applied, but its result is no longer stored. Do not repeat it. Read the field for its current value.'
 
-/** What the run gave that counted; undefined when it threw. */
+/** Returns the wrapped result of the run that took effect, or undefined if that run threw. */
 function resultOf(reply: NodeReply): readonly unknown[] | undefined {
   return reply.kind === 'updated' ? ((reply.result as readonly unknown[] | null) ?? undefined) : undefined
 }

@@ -1,6 +1,6 @@
 /**
- * A `read` list may hide only some fields of a group. The peer can use the others until a hidden one has data, because
- * a register travels whole. Only its content shows that, also for fields of another schema version.
+ * A `read` list may hide only some fields of a group. A register is sent whole, so the peer can use the visible fields
+ * only until a hidden one has data. The content is checked, which also covers fields of other schema versions.
  */
 
 import { operationIdParts } from '../../core/base/operation-id'
@@ -21,8 +21,8 @@ export function hiddenProblem({ partial }: NodeState, field: { name: string; lab
 }
 
 /**
- * Returns true if an ask repeats a change that is in the register. Its answer shows no data, and a denial would report
- * it as failed.
+ * Returns true if a request repeats a change that is in the register. Its answer shows no data, and a denial would
+ * report it as failed.
  */
 export function isRepeatedChange({ strong }: StrongContext, message: StrongMessage): boolean {
   if (!('ask' in message) || message.ask.kind !== 'accept') return false
@@ -31,7 +31,7 @@ export function isRepeatedChange({ strong }: StrongContext, message: StrongMessa
   return rows.some(row => row.writer === replica && row.number === number)
 }
 
-/** Denies an ask and returns true if a state holds a field that the peer may not read. */
+/** Denies a request and returns true if a state holds a field that the peer may not read. */
 export function deniesHidden(
   context: StrongContext,
   peer: string,

@@ -1,8 +1,9 @@
 /**
- * While an earlier member serves clients of a register, this member's own operations join that queue as a client's do.
+ * While a member earlier in the list (the leader) serves clients of a register, this member's own operations join that
+ * queue.
  *
  * A client needs a whole round trip for its turn. Any change that another member proposes meanwhile voids the turn, so
- * a busy member would keep a slow client out for ever.
+ * a busy member would starve a slow client.
  */
 
 import { votersOf } from '../../node/members'
@@ -15,15 +16,15 @@ import { strongWith } from './state'
 export const slowTurnMsMax = 10_000
 
 /**
- * How long another member may lead a register, that is, change it for its clients while those here wait, and how soon
- * it has stopped when nothing more comes. Members that all went on at once would void each other's rounds.
+ * A member may run rounds for its clients for `leadMs` while other members wait. It counts as idle after `restMs`
+ * without a round. Concurrent rounds would preempt each other.
  */
 export const leadMs = (context: StrongContext): number => Math.max(600, 6 * majorityTripMs(context))
 export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * majorityTripMs(context))
 
 /**
- * Returns true if a member has just run a round for its clients. Rounds give way to these only, and not to a member's
- * own changes.
+ * Returns true if a member has just run a round for its clients. Rounds yield only to those, not to a member's own
+ * changes.
  */
 export function isLeading(context: StrongContext, key: string, name: string): boolean {
   const other = context.strong.queues.get(key)?.other
@@ -38,7 +39,7 @@ export function leaderAfterRound(context: StrongContext, key: string, from: stri
   const { members, self, strong, moment } = context
   const voters = votersOf(members)
   if (members.next !== undefined || voters.indexOf(from) > voters.indexOf(self)) return undefined
-  // The round may be for this member alone, which would then follow for ever.
+  // The round may serve only this member. Extending the lead then would make it follow forever.
   if (strong.running.some(run => run.key === key && isLed(context, run))) return strong.queues.get(key)?.leader
   return { name: from, untilMs: moment.monotonicMs + slowTurnMsMax }
 }

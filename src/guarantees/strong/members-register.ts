@@ -1,7 +1,6 @@
 /**
- * A change of members as a change of the register that keeps them: to a joint epoch, and from there to a settled one.
- *
- * Left out: who carries it out (`guarantees/membership/part.ts`).
+ * The member list is kept in a strong register. A change takes two steps, as in Raft's joint consensus: to a joint
+ * epoch with the old and new members, and then to a settled epoch. `reconfigure.ts` runs them.
  */
 import { type Json, valuesEqual } from '../../codec/value'
 import { jointMembers, made, settledMembers } from '../../node/member-quorums'
@@ -10,7 +9,7 @@ import type { CasChange } from '../../quorum/protocols/cas-state'
 import type { RegisterValue } from './register-value'
 import type { StrongWork } from './state'
 
-/** The change of the register of members that a part of a change stands for. */
+/** Returns the register change for one of the two steps. */
 export function changeOfMembers(
   known: Members,
   work: Extract<StrongWork, { kind: 'members' | 'settle' }>,
@@ -42,7 +41,7 @@ export const isRenewed = (result: unknown): boolean => Array.isArray(result) && 
 function nextOf(current: Members, work: Extract<StrongWork, { kind: 'members' | 'settle' }>): Members {
   if (work.kind === 'settle')
     return current.next === undefined || current.epoch !== work.epoch ? current : settledMembers(current)
-  // Another change is under way, which is ended first.
+  // Another change is in progress, and must finish first.
   if (current.next !== undefined) return current
   const kept = current.members.filter(name => !work.remove.includes(name))
   const next = [...kept, ...work.add.filter(name => !kept.includes(name))]
@@ -50,10 +49,7 @@ function nextOf(current: Members, work: Extract<StrongWork, { kind: 'members' | 
   return isSame ? current : jointMembers(current, next)
 }
 
-/**
- * Whether one value of the register of members follows on another by the rules: through a joint epoch, to members that
- * can decide.
- */
+/** Returns true if `after` is a valid next step from `before`: into a joint epoch with valid members, or out of it. */
 export function isNextEpoch(
   known: Members,
   before: RegisterValue | undefined,
@@ -66,10 +62,7 @@ export function isNextEpoch(
   return next !== undefined && valuesEqual(jsonOf(next), jsonOf(decided))
 }
 
-/**
- * What is said to be with the next members by a value of the register that ends a joint epoch; undefined for one that
- * does not.
- */
+/** Returns the keys that a value lists as transferred, or undefined if it does not end the current joint epoch. */
 export function carriedBefore(
   { epoch, next }: Members,
   value: RegisterValue | undefined,
@@ -84,8 +77,7 @@ function jsonOf({ epoch, members, next, removed }: Members): readonly Json[] {
 }
 
 /**
- * The members in a register, as `changeOfMembers` puts them there; undefined for anything else, since it comes from
- * others.
+ * Validates and decodes the members in a register, which peers have written. Returns undefined if they are malformed.
  */
 export function membersFromJson(json: unknown): Members | undefined {
   if (!Array.isArray(json)) return undefined

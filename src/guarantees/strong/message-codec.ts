@@ -23,7 +23,6 @@ import {
 import type { FieldUse, RowsAnswer, RowsAsk, ShortVote, StrongAnswer, StrongAsk, StrongMessage } from './messages'
 import { namesMax, type RegisterValue } from './register-value'
 
-/** The codec of the part. */
 export const strongCodec: MessageCodec<StrongMessage> = {
   write: writeStrong,
   read: (from, _, kind) => readStrong(from, kind as StrongMessage['kind'] | undefined),
@@ -31,8 +30,7 @@ export const strongCodec: MessageCodec<StrongMessage> = {
 }
 
 /**
- * What a peer must read of the register in a message. Bytes that are a whole field stand behind the head, where all
- * releases read them.
+ * Returns the plain values in a message. Fields that are entirely bytes travel as blobs, which all releases can read.
  */
 function stateIn(message: StrongMessage): unknown {
   const of = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined

@@ -15,37 +15,29 @@ import type { UsedKeys } from '../rows/used-keys'
 import type { RegisterValue, StrongDatum } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
 
-/** What CASPaxos asks an acceptor of a node. */
 export type StrongAsk = AcceptorAsk<CasState<RegisterValue>>
 
-/** What it is answered. */
 export type StrongAnswer = AcceptorAnswer<CasState<RegisterValue>>
 
-/** A message of strong data. An ask counts in its epoch alone. */
+/** A message about a strong register. A request is valid only in its epoch. */
 export type StrongMessage =
   /** `holds` is set if it came as a `short prepare`. */
   | (StrongAskMessage<'ask'> & { readonly holds?: Holdings })
-  /**
-   * The receiver is to carry it out itself, as an acceptor that always knows what is agreed on. The ballot of a read is
-   * 0.
-   */
+  /** A client's request that the receiving member runs on its behalf (`clients.ts`). A read has the ballot 0. */
   | StrongAskMessage<'proxy ask'>
   | { readonly to: 'strong'; readonly kind: 'answer'; readonly name: AskName; readonly answer: StrongAnswer }
-  /**
-   * The ask was not looked at and never will be. From a peer without a vote: it has accepted the offer of another
-   * member.
-   */
+  /** The request had no effect and never will. From a client, it withdraws the request. */
   | { readonly to: 'strong'; readonly kind: 'refusal'; readonly name: AskName }
-  /** The sender gives no votes to the receiver. It takes a `proxy ask` instead. */
+  /** The sender does not vote for the receiver, which should send a `proxy ask` instead. */
   | { readonly to: 'strong'; readonly kind: 'proxy offer'; readonly name: AskName }
-  /** Others come first. The answer will come, and this again until then. */
+  /** A heartbeat for a request that is waiting in a queue. */
   | { readonly to: 'strong'; readonly kind: 'queued'; readonly name: AskName }
   | DeniedMessage<'strong'>
   | ShortVote
   | RowsAsk
   | RowsAnswer
 
-/** What a proposer has accepted, so that a promise need not repeat it. */
+/** Identifies the state that a proposer has accepted, so that a promise need not repeat it. */
 export interface Holdings {
   readonly accepted: Ballot
   /** Recent versions of its logs. */
@@ -76,7 +68,7 @@ export type ShortVote =
   /** The sender could not apply the accept of this ballot. It has these versions of its logs. */
   | (AboutRegister<'lacks'> & { readonly ballot: Ballot; readonly ids: readonly number[] })
 
-/** What a client has used of one field. */
+/** The part of one field that a client's operation has read. */
 export interface FieldUse {
   readonly name: string
   /** The rows that it has used; undefined for the whole field. */
@@ -99,13 +91,13 @@ export interface RowsWrite {
   /** The changed entries. A tail holds the one patch for a field that is used with its layout. */
   readonly entries: Entries
   readonly result: unknown
-  /** The operation cannot have been applied at this place of the register or before. */
+  /** The operation cannot have been applied at or before this position in the register's history. */
   readonly since: number
   /** After a conflict, other clients are to leave these rows alone for this time. 0 asks for no turn. */
   readonly turnMs: number
 }
 
-/** A member's answer. Except for `failed`, it describes a state that was agreed on after the ask arrived. */
+/** A member's answer. Except for `failed`, it describes a state that was agreed on after the request arrived. */
 export interface RowsAnswer extends AboutRegister<'rows answer'> {
   readonly place: number
   readonly version: number
@@ -119,7 +111,7 @@ export interface RowsAnswer extends AboutRegister<'rows answer'> {
         readonly canPatch: boolean
       }
     /**
-     * `lost`: the register no longer tells whether the write was applied. `open`: it still may be. `failed`: it never
+     * `lost`: the register no longer records whether the write was applied. `open`: it still may be. `failed`: it never
      * will be.
      */
     | { readonly is: 'lost' | 'open' | 'failed'; readonly reason: string }
@@ -132,7 +124,7 @@ export interface RowsRequest {
   readonly known?: RegisterValue | undefined
 }
 
-/** What a member is asked about a register of strong data. */
+/** A prepare or accept for one register. */
 export interface StrongAskMessage<Kind> {
   readonly to: 'strong'
   readonly kind: Kind
@@ -142,7 +134,7 @@ export interface StrongAskMessage<Kind> {
   readonly ask: StrongAsk
 }
 
-/** The data of a register by name, as a function may change them; the same reference when nothing changes. */
+/** Changes the entries of a register. Returns the same `data` if nothing changes. */
 export type RegisterChange = (
   data: { readonly [name: string]: StrongDatum },
   version: number,
@@ -150,11 +142,11 @@ export type RegisterChange = (
   used?: UsedKeys,
 ) => { readonly data: { readonly [name: string]: StrongDatum }; readonly result: unknown }
 
-/** What handles ask for. */
+/** A request from a handle to the node. */
 export type StrongRequest = Timed & { readonly rows?: RowsRequest | undefined } & UntimedRequest
 
 type UntimedRequest =
-  /** Reads all data of a register of strong data. */
+  /** Reads all fields of a register. */
   | { readonly kind: 'read'; readonly key: string; readonly otherwise?: Unreachable }
   /**
    * Changes strong data of one register by a pure function, which may be called several times; one call counts. The

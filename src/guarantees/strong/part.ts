@@ -1,6 +1,4 @@
-/**
- * The part that agrees on strong data, and on changes of the members.
- */
+/** The node's part for strong fields and for changes of the members. It routes requests, messages and timers. */
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'

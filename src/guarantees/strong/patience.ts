@@ -1,8 +1,6 @@
 /**
- * Decides when a running strong operation asks again, whom it asks, and when it gives up. All times follow the measured
- * round trips.
- *
- * Left out: the steps of the operation (`proposer.ts`).
+ * Decides when a strong operation retries, which member it tries, and when it gives up. All times follow the measured
+ * round trips. A proxy is a member that runs the operation on this node's behalf.
  */
 
 import { votersOf } from '../../node/members'
@@ -11,9 +9,9 @@ import { majorityOf } from '../../quorum/systems/counts'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
 import type { Patience, RunningOperation, StrongContext, StrongWork } from './state'
 
-/** The shortest wait for a member that carries out an operation, since it may have to ask others. */
+/** The shortest wait for a proxy, which may have to contact the other members. */
 const proxyMsMin = 500
-/** How often a member tells its waiting clients that others come first. */
+/** The interval of a member's heartbeats to its queued clients. */
 export const queuedNoticeMs = 1000
 /** An operation without a deadline gives up after this many conflicts. */
 const conflictsMax = 50
@@ -57,7 +55,7 @@ export function reasonToGiveUp(context: StrongContext, run: RunningOperation): s
   return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
 }
 
-/** Returns how long an operation waits for the answers to its latest ask. */
+/** Returns how long an operation waits for the answers to its latest request. */
 export function attemptMs(context: StrongContext, run: RunningOperation): number {
   const { proxy, misses } = run.patience
   const waitMs =
@@ -69,7 +67,7 @@ export function attemptMs(context: StrongContext, run: RunningOperation): number
   return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
 }
 
-/** Returns how long an operation waits after a member has said that others come first. */
+/** Returns how long an operation waits after a `queued` heartbeat. */
 export function queuedMs(context: StrongContext, member: string): number {
   return queuedNoticeMs + answerWaitMs(context, [member], 0, queuedNoticeMs)
 }
@@ -82,9 +80,7 @@ export function heard({ moment }: StrongContext, run: RunningOperation): Running
     : { ...run, patience: { proxy, misses: 0, heardMs: moment.monotonicMs } }
 }
 
-/**
- * Returns the operation after a wait in vain. It moves on to the next proxy, and skips those that are not connected.
- */
+/** Counts a timeout, and moves on to the next connected proxy. */
 export function missed(context: StrongContext, run: RunningOperation): RunningOperation {
   const { proxies = [], patience } = run
   const at = proxies.indexOf(patience.proxy as string) + 1
@@ -106,10 +102,10 @@ function isRivalMidway({ strong }: StrongContext, { key, proxies, state }: Runni
 }
 
 /**
- * Returns how much longer a refused member holds back; 0 if it may prepare again.
+ * Returns how much longer a refused member waits, or 0 if it may prepare again.
  *
- * A new ballot would void a rival's round, and on a slow link the two would do that to each other for ever. So the
- * rival may finish first.
+ * A new ballot would void a rival's round, and on a slow link the two would duel forever. So the rival may finish
+ * first.
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)

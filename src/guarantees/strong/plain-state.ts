@@ -1,6 +1,4 @@
-/**
- * Strong and quorum registers store a plain value, but a migration reads and edits states.
- */
+/** Converts between the plain value that a strong or quorum register stores, and the CRDT state that migrations use. */
 
 import { replicaId } from '../../clocks/replica-id'
 import type { Json } from '../../codec/value'

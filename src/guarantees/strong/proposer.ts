@@ -1,8 +1,7 @@
 /**
- * Operations on strong data in the steps of a node: CASPaxos over the members, one register a key.
+ * Runs a node's strong operations with CASPaxos, on one register per key.
  *
- * Left out: votes (`acceptor.ts`), what members do for peers without a vote (`clients.ts`), and how they change
- * (`guarantees/membership/part.ts`).
+ * A member proposes directly. A client has no vote, so it uses a member as its proxy (`clients.ts`).
  */
 
 import { once } from '../../core/base/memo'
@@ -64,7 +63,6 @@ import {
   type WaitingOperation,
 } from './state'
 
-/** Strong data of which nobody has asked yet. */
 export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
   return {
     acceptors: orderedMap(),
@@ -83,10 +81,7 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
   }
 })
 
-/**
- * A client asks. One operation a key runs at a time; its client is answered when it is done, however often it asks
- * meanwhile.
- */
+/** Queues a request. One operation per key runs at a time, and repeated requests get a single reply. */
 export function requestStrong(
   context: StrongContext,
   { keys, operationsMax }: StrongSettings,
@@ -94,7 +89,7 @@ export function requestStrong(
 ): void {
   const { running, waiting } = context.strong
   if ([...running, ...waiting].some(each => each.id === id)) {
-    // Between the two its client may have asked another node.
+    // The caller may have tried another node in between.
     const again = <O extends WaitingOperation>(each: O): O => (each.id === id ? { ...each, isRetry: true } : each)
     if (isRetry)
       context.strong = strongWith(context.strong, { running: running.map(again), waiting: waiting.map(again) })
@@ -110,7 +105,7 @@ export function requestStrong(
   else reply(context, id, refusalOf(asked, problem))
 }
 
-/** Puts an operation behind those of its key; a round before them, since it ends what was begun before. */
+/** Queues an operation. A round for clients goes first, because it completes changes that began earlier. */
 export function enqueue(context: StrongContext, operation: WaitingOperation): void {
   const { waiting } = context.strong
   const isRound = operation.work.kind === 'round'
@@ -118,7 +113,7 @@ export function enqueue(context: StrongContext, operation: WaitingOperation): vo
   pump(context, operation.key)
 }
 
-/** Whether it changes a register for this node itself. */
+/** Returns true for work that changes a register without a turn in the client queue. */
 export function isOwnChange({ kind }: StrongWork): boolean {
   return ['update', 'batch', 'members', 'settle', 'renew', 'claim'].includes(kind)
 }
@@ -130,7 +125,7 @@ export function pump(context: StrongContext, key: string): void {
   if (waiting.some(each => each.key === key && each.work.kind === 'claim' && each.work.isHeld)) return
   const next = waiting.find(each => each.key === key)
   if (next === undefined) return
-  // Else what clients have made would have to be made again.
+  // Starting now would force the clients to redo their changes.
   const queue = isOwnChange(next.work) ? queues.get(key) : undefined
   if (queue !== undefined && (queue.holder !== undefined || queue.made.length > 0)) return
   // A client that waits has its turn between two changes of this member (`followOwn`).
@@ -141,7 +136,7 @@ export function pump(context: StrongContext, key: string): void {
   if (held.length === 0) begin(context, next)
 }
 
-/** `tried` is how far the operation came through a leader. */
+/** `tried` is the state that the operation reached while a leader ran it. */
 function begin(
   context: StrongContext,
   { id, key, work, isRetry }: WaitingOperation,
@@ -163,7 +158,7 @@ function begin(
     proposer: `${self} ${life} ${runs}`,
     hint: isServedRead && hint ? { counter: hint.counter } : hint,
     isResumed: isRetry,
-    // `patience.ts` decides when it ends.
+    // `retries.ts` decides when it ends.
     attemptsMax: Number.MAX_SAFE_INTEGER,
   }
   const operation = operationOf(context, { id, work }, options)
@@ -203,7 +198,7 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
   return work.kind === 'members' || work.kind === 'settle' ? changeOfMembers(context.members, work) : undefined
 }
 
-/** Lets an operation hear something, and does what it asks for. `reason` replaces that of an abort. */
+/** Passes an event to an operation, and carries out its effects. `reason` replaces that of an abort. */
 function step(context: StrongContext, run: RunningOperation, event: CasEvent<RegisterValue>, reason?: string): void {
   const { state, effects } = run.operation.step(run.state, event)
   const { id, key, work, isRetry, attempt, operation, epoch, proxies } = run
@@ -241,7 +236,7 @@ function ended(
   const { members } = context
   take(context, run)
   if (run.epoch < members.epoch && outcome.kind !== 'ok' && !context.isRemoved) {
-    // It was ended because the members are others now: it goes on among them.
+    // It was aborted because the members changed, and continues among the new ones.
     note(context, 'operation goes on in a new epoch')
     begin(context, { ...run, isRetry: run.isRetry || outcome.kind === 'unknown' })
     return
@@ -257,7 +252,7 @@ function ended(
   conclude(context, run, outcome)
 }
 
-/** A member has told what is agreed on, which is all that a read asks for. */
+/** Completes a read with the agreed state that a proxy has sent. */
 function found(
   context: StrongContext,
   run: RunningOperation,
@@ -273,7 +268,6 @@ function found(
   conclude(context, run, ok({ result, version, place, hint: { counter: place } }, { got: 1, by: [from], refused: [] }))
 }
 
-/** Takes an operation out of those that run. */
 function take(context: StrongContext, { attempt }: RunningOperation): void {
   const { strong } = context
   context.strong = strongWith(strong, { running: strong.running.filter(each => each.attempt !== attempt) })
@@ -293,7 +287,7 @@ function report(context: StrongContext, over: Ended): void {
   pump(context, over.run.key)
 }
 
-/** Ends an operation that nobody waits for any more; undefined when it is not under way. */
+/** Cancels an operation. Returns undefined if it is neither running nor waiting. */
 export function endStrong(context: StrongContext, id: WaitingOperation['id']): Outcome<NodeReply> | undefined {
   const { running, waiting } = context.strong
   const asked = waiting.find(each => each.id === id)
@@ -308,7 +302,7 @@ export function endStrong(context: StrongContext, id: WaitingOperation['id']): O
   return over && replyTo(over.run, over.outcome)
 }
 
-/** A message of strong data came, perhaps from this node itself. */
+/** Handles a message, which may come from this node itself. */
 export function receiveStrong(
   context: StrongContext,
   settings: StrongSettings,
@@ -319,7 +313,7 @@ export function receiveStrong(
     askedForVote(context, settings, from, message)
     return
   }
-  // Only who has a vote answers.
+  // Only the answers of members count.
   if (message.kind === 'proxy ask' || !votersOf(context.members).includes(from)) return
   const { attempt, call } = message.name
   if (message.kind === 'proxy offer') {
@@ -347,13 +341,13 @@ export function receiveStrong(
       report(context, { run, outcome: failed('Another member leads.'), leader: memberOf(answer.ballot) })
     } else answered(context, run, { kind: 'answer', from, call, answer, ...context.moment })
   } else if (isLed(context, run)) proposeItself(context, run)
-  // Who waits for a majority asks again: a member that has too much to do may take it later.
+  // An operation that retries indefinitely ignores refusals, because an overloaded member may accept it later.
   else if (!isPatient(run.work)) step(context, run, { kind: 'failure', from, call, isCertain: true, ...context.moment })
 }
 
 const memberOf = ({ proposer }: Ballot): string => proposer.split(' ').slice(0, -2).join(' ')
 
-/** Whether another member has taken the lead during a round for clients, and not only an old counter was refused. */
+/** Returns true if a refusal is due to a competing proposer, and not just to an outdated counter. */
 function isOutbid(
   { state: { round, isHinted, conflicts, ballot } }: RunningOperation,
   call: number,
@@ -387,7 +381,7 @@ export function retry(context: StrongContext, run: RunningOperation): void {
   step(context, run, { kind: 'timer', timer: 'attempt', ...context.moment })
 }
 
-/** A peer cannot be reached any more: what it was to do another member is asked for. */
+/** Moves the operations of a disconnected proxy to another member. */
 export function proxyLost(context: StrongContext, peer: string): void {
   for (const run of context.strong.running) {
     if (run.patience.proxy !== peer) continue
@@ -396,7 +390,7 @@ export function proxyLost(context: StrongContext, peer: string): void {
   }
 }
 
-/** The leader does not serve this member, which has a vote and so does not need it. */
+/** Stops waiting for the leader. This member has a vote, so it can propose directly. */
 function proposeItself(context: StrongContext, run: RunningOperation): void {
   note(context, 'member proposes without its leader')
   cancelTimer(context, ['strong', 'run', run.attempt, 'attempt'])
@@ -405,7 +399,7 @@ function proposeItself(context: StrongContext, run: RunningOperation): void {
   begin(context, run, run.state)
 }
 
-/** A member has connected, and has not received what was asked before. Operations that wait for it ask again soon. */
+/** A member that has just connected missed the earlier requests, so operations that wait for it retry soon. */
 export function memberConnected(context: StrongContext, peer: string): void {
   if (!votersOf(context.members).includes(peer)) return
   for (const run of context.strong.running) {
@@ -417,11 +411,11 @@ export function memberConnected(context: StrongContext, peer: string): void {
   }
 }
 
-/** A member carries out what this node does, instead of giving it votes. */
+/** Handles a member's offer to act as this client's proxy. */
 function offered(context: StrongContext, from: string, name: AskName): void {
   const voters = votersOf(context.members)
   if (voters.includes(context.self)) return
-  // All that reach several members begin with the same one: those that compete there are in one queue.
+  // All clients prefer the same member, so that they share one queue.
   const { peers } = context.eventual.sync
   if (proxiesOf(context) === undefined) setProxy(context, voters.find(name => peers.has(name)) ?? from)
   if (from !== context.strong.proxy) send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
@@ -431,10 +425,7 @@ function offered(context: StrongContext, from: string, name: AskName): void {
   begin(context, { ...run, isRetry: run.isRetry || run.state.isSent })
 }
 
-/**
- * A member has rejected a change. The members of a store have the same rules, so others are not awaited, unless one has
- * made it already.
- */
+/** All members have the same rules, so one rejection ends the change. It is `unknown` if it may have been accepted. */
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
   const { isSent, round, phase } = run.state
   take(context, run)
@@ -446,7 +437,7 @@ function denied(context: StrongContext, run: RunningOperation, reason: string): 
   )
 }
 
-/** A timer of an operation, perhaps one that is over. */
+/** The timer may belong to an operation that has ended. */
 export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): void {
   const before = context.strong.running.find(each => each.attempt === attempt)
   if (before === undefined) return
@@ -463,24 +454,22 @@ export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): vo
   else step(context, run, { kind: 'abort', ...context.moment }, reason)
 }
 
-/**
- * The members are others now: promises of the old ones are void, and what runs is ended and goes on among the new ones.
- */
+/** After a change of members, old promises are void, and running operations restart among the new members. */
 export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
-  // Nobody answers one that was removed, so what waits there would wait for ever.
+  // A removed member gets no answers, so its queued operations would wait forever.
   context.strong = strongWith(context.strong, { hints: orderedMap(), waiting: context.isRemoved ? [] : waiting })
   const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
   for (const each of told) reply(context, each.id, refusalOf(each, removed))
   abortOutdated(context, context.strong.running, (run, event) => step(context, run, event))
 }
 
-/** What a client is told whose operation is not begun, or begun no more. */
+/** Returns the outcome of an operation that never started here. */
 export function refusalOf({ id, work, isRetry }: WaitingOperation, reason: string): Outcome<never> {
   return isRetry && work.kind !== 'read' ? unknown(id, reason) : failed(reason)
 }
 
-/** What a client is told of an operation of its own. */
+/** Converts the outcome of CASPaxos into the reply for the caller. */
 export function replyTo(
   { id, work, isRetry }: WaitingOperation,
   outcome: Outcome<CasAnswer<RegisterValue, unknown>>,

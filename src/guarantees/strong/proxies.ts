@@ -1,5 +1,6 @@
 /**
- * What a node remembers between its strong operations: the member that carries them out, and the hint for the next one.
+ * Chooses the member that runs a node's strong operations (its proxy), and keeps the hint that saves the next operation
+ * a round trip.
  */
 
 import { orderedMap } from '../../core/collections/ordered-map'
@@ -11,10 +12,7 @@ import { isReached } from '../membership/round-trips'
 import type { RegisterValue } from './register-value'
 import { type RunningOperation, type StrongContext, strongWith } from './state'
 
-/**
- * The members that carry out the operations of this node, the one that did it last first; undefined for a node that
- * proposes itself.
- */
+/** Returns the proxies to try, starting with the last one used. Returns undefined if this node proposes directly. */
 export function proxiesOf(context: StrongContext): readonly string[] | undefined {
   const { self, members } = context
   const { proxy } = context.strong
@@ -34,8 +32,7 @@ export function chooseProxy(context: StrongContext): void {
 }
 
 /**
- * Remembers which member carries out operations for this node. What acceptors have promised is nothing to a proxy, and
- * the other way round.
+ * Hints are dropped when switching between a proxy and direct proposals, because neither honors the other's promises.
  */
 export function setProxy(context: StrongContext, proxy: string | undefined): void {
   const { strong } = context
@@ -48,8 +45,8 @@ export function setHint(context: StrongContext, key: string, hint: CasHint<Regis
 }
 
 /**
- * Remembers what the next change may build on without asking for a turn. Where others change the register too, that
- * would be out of date, so only its place is kept; a proxy needs no counter, so it stands there.
+ * Keeps the state on which the next change may build without `prepare`, unless other writers are active. A proxy
+ * ignores ballots, so `counter` holds the register's position instead.
  */
 export function setServedHint(
   context: StrongContext,

@@ -1,8 +1,8 @@
 /**
- * Changes the members: old ones, joint epoch, all data transferred, new ones.
+ * Changes the members by joint consensus: enter a joint epoch, transfer all data, then settle on the new members.
  *
- * The register of the members decides, so each epoch is decided once. Any member finishes a change that another has
- * begun. Left out: the rules of epochs (`quorum/systems/configuration.ts`).
+ * The member list is a strong register, so each epoch is decided once. Any member can finish a change that another has
+ * begun. `quorum/systems/configuration.ts` has the rules of epochs.
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'
@@ -19,11 +19,11 @@ import { enqueue, replyTo } from './proposer'
 import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './state'
 import { strongWith } from './state'
 
-/** What came of operations is told to clients, and leads to the next part of a change of members. */
+/** Handles a finished operation: replies to its callers, or takes the next step of a change of members. */
 export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {
   const { run, outcome } = ended
   const { work } = run
-  // What is done in a joint epoch is with its next members, too: so a key that many write is carried over by them.
+  // Any operation in a joint epoch reaches the new members too, so it counts as the transfer of its key.
   if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, run.key)
   if (work.kind === 'round') {
     const members = roundEnded(context, ended)
@@ -49,7 +49,7 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
     if (work.kind === 'members') reply(context, run.id, replyTo(run, outcome))
     if (work.kind === 'members' || work.kind === 'renew') return
     for (const { id } of move?.clients ?? []) reply(context, id, unknown(id, outcome.reason))
-    // What is carried over stays so. The rest is tried again when it is looked for.
+    // Completed transfers remain valid. The membership timer retries the rest.
     if (move !== undefined) context.strong = strongWith(context.strong, { move: { ...move, clients: [] } })
     return
   }
@@ -71,7 +71,7 @@ export function renew(context: StrongContext): void {
   enqueue(context, { id: ownId(context), key: membersKey, work: { kind: 'renew' }, isRetry: false })
 }
 
-/** Tells a client what its change has led to; another one may have come before it. */
+/** Replies to a change of members, which fails if a concurrent change has won. */
 function replyMembers(context: StrongContext, { id, work }: WaitingOperation): void {
   const { epoch, members } = context.members
   const isDone =
@@ -81,7 +81,7 @@ function replyMembers(context: StrongContext, { id, work }: WaitingOperation): v
   reply(context, id, isDone ? ok({ kind: 'members', epoch, members }) : other)
 }
 
-/** Tells all who are concerned, the removed ones included. */
+/** Sends the new member list to all current and removed members. */
 function announce(context: StrongContext): void {
   const { members } = context
   for (const to of new Set([...votersOf(members), ...members.removed])) {
@@ -89,7 +89,7 @@ function announce(context: StrongContext): void {
   }
 }
 
-/** Carries all registers and quorum data over to the next members. */
+/** Transfers all strong and quorum fields to the new members. */
 export function startMove(
   context: StrongContext,
   settings: StrongSettings,
@@ -116,10 +116,10 @@ export function startMove(
 }
 
 /**
- * Whether a joint epoch is to end before something is carried over that this member has a part of: whoever carries out
- * the change may have another schema. Then this member does it, and does not hear the ask, which comes again.
+ * Returns true if a request would end the joint epoch before a key that this member holds was transferred. Its sender
+ * may have a schema without that key. This member then starts the transfer, and ignores the request until it is resent.
  *
- * What was acknowledged is at one of any majority of the old members, so it is not left behind.
+ * Every majority of the old members includes a holder of each acknowledged key, so none is left behind.
  */
 export function isTooEarly(context: StrongContext, settings: StrongSettings, message: StrongMessage): boolean {
   const { members, strong } = context
@@ -134,7 +134,7 @@ export function isTooEarly(context: StrongContext, settings: StrongSettings, mes
   return true
 }
 
-/** All is carried over: the new members are alone from now on. */
+/** Ends the joint epoch, once all keys are transferred. */
 function settle(context: StrongContext): void {
   const { running, waiting, move } = context.strong
   const { epoch } = context.members
@@ -147,7 +147,7 @@ function settle(context: StrongContext): void {
   })
 }
 
-/** A key is with the next members. */
+/** Records that a key has reached the new members. */
 export function carried(context: StrongContext, key: string): void {
   const { move } = context.strong
   if (move?.epoch !== context.members.epoch || !move.left.includes(key)) return
@@ -156,7 +156,7 @@ export function carried(context: StrongContext, key: string): void {
   if (left.length === 0) settle(context)
 }
 
-/** A later epoch has begun, whoever made it. */
+/** Replies to the waiting callers once a later epoch has begun, on any member. */
 export function endMove(context: StrongContext): void {
   const { move } = context.strong
   context.strong = strongWith(context.strong, { move: undefined })

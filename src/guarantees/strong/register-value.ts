@@ -1,7 +1,6 @@
 /**
- * The entries of a register: the data of its fields, and their layouts.
- *
- * Left out: what an entry means (`field-data.ts`), and agreement on it (`proposer.ts`).
+ * The entries of a strong register: the data of its fields, and their layouts (type descriptions). `field-data.ts`
+ * interprets them.
  */
 
 import { sameBytes } from '../../codec/byte-values'
@@ -16,7 +15,7 @@ import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import type { AnyCrdt } from '../../types/contract'
 import { logOf, RowLog } from '../rows/row-log'
 
-/** The data with what JSON cannot hold refused. */
+/** Returns the entries in canonical form. Throws for a value that cannot be stored. */
 export function checkData<Data extends { readonly [name: string]: unknown }>(data: Data): Data {
   const names = Object.keys(data).sort()
   return recordOf(
@@ -26,7 +25,7 @@ export function checkData<Data extends { readonly [name: string]: unknown }>(dat
 }
 
 /**
- * Refuses data of a register that the members could not send each other, as one message has all of it.
+ * Throws if a register no longer fits into one message between members.
  *
  * @throws InvariantError `value` with the name of the largest field that was changed.
  */
@@ -52,7 +51,7 @@ export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefin
   return sameBytes(a, b)
 }
 
-/** Returns the bytes that an entry takes in a message. */
+/** Returns the size of an entry in a message. */
 function bytesOf(datum: StrongDatum): number {
   if (datum instanceof RowLog) return datum.snapshot.length + datum.patchBytes + 4 * datum.count
   return datum instanceof Uint8Array ? datum.length : sizeOfValue(datum)
@@ -80,7 +79,7 @@ const memoryOfEntries = /* @__PURE__ */ memoByIdentity((value: RegisterValue): n
   return Object.values(value).reduce((sum: number, datum) => sum + sizeOf(datum), 0)
 })
 
-/** Whether a strong datum of this type is kept as a plain value. */
+/** Returns true if a field of this type is stored as a plain value. */
 export function isPlainDatum(type: AnyCrdt): boolean {
   return type.tag === 'register'
 }
@@ -125,10 +124,10 @@ export function datumIn(data: RegisterValue, name: string): StrongDatum | undefi
   return Object.hasOwn(data, name) ? data[name] : undefined
 }
 
-/** A plain value, an encoded replica, or the log of a map or set. The type of the field tells the first two apart. */
+/** A plain value, an encoded replica, or the log of a map or set. The field's type distinguishes the first two. */
 export type StrongDatum = Json | RowLog
 
-/** The data of a group, by name. What was never written is absent. */
+/** The entries of a group, by name. Fields that were never written are absent. */
 export interface RegisterValue {
   readonly [name: string]: StrongDatum
 }

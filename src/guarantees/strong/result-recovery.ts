@@ -7,7 +7,7 @@ import { valuesEqual } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
 import { type Digest, digestOf } from './results'
 
-/** What the function of an operation returned in its runs, each in the form that a register stores. */
+/** The result of each run of an operation's function, in the form that a register stores. */
 export type Runs = (readonly unknown[])[]
 
 /** A store remembers the runs of this many operations with an unknown outcome. */

@@ -1,9 +1,9 @@
 /**
- * Limits the bytes that the results of past operations take in a register.
+ * Limits the size of the results that a register stores with each writer's last operation (its row).
  *
- * A result that does not fit is replaced by its digest. Its row stays, so the operation is still applied only once. The
- * caller recognises its result by the digest (`result-recovery.ts`). A digest is plain data, so release 4cafbd4 reads
- * and keeps it.
+ * A result that does not fit is replaced by its digest. The row stays, so the operation is still applied only once. The
+ * caller remembers its own results, and finds the right one by the digest. A digest is plain data, so release 4cafbd4
+ * reads and keeps it.
  */
 import { checksum, uint32At } from '../../codec/checksum'
 import { sizeOfValue } from '../../codec/size-writer'

@@ -1,6 +1,4 @@
-/**
- * What a round for peers without a vote proposes, and how states of a register are compared for it.
- */
+/** Compares the states of a register. */
 
 import { valuesEqual } from '../../codec/value'
 import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
@@ -8,17 +6,20 @@ import type { RegisterValue } from './register-value'
 import { datumIn, fieldsOfEntries, isSameDatum } from './register-value'
 import type { RoundWork } from './state'
 
-/** The register that a round proposes: what was prepared if that was made of what it finds, else just what it finds. */
+/**
+ * Returns the state that a round for clients proposes: their changes if it finds their base, and otherwise what it
+ * finds.
+ */
 export function roundOn({ base, next }: RoundWork, found: CasState<RegisterValue>): CasState<RegisterValue> {
   return base !== undefined && next !== undefined && isSameState(found, base) ? next : found
 }
 
-/** Whether a round may wait until others have led. */
+/** Returns true if a round can wait while another member leads. */
 export function mayGiveWay({ made, readers }: RoundWork): boolean {
   return ![...made, ...readers].some(({ asksAll }) => asksAll)
 }
 
-/** Whether two states are one, down to what they remember: then a change of the one is a change of the other. */
+/** Returns true if two states are interchangeable, including their recorded operations. */
 export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValue>): boolean {
   if (a === b) return true
   const isSameRow = (row: CasRow, at: number) => valuesEqual({ ...row } as never, { ...b.rows[at] } as never)

@@ -16,7 +16,7 @@ import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowCall, Scope } from './row-state'
 import type { Entries } from './state-diff'
 
-/** What a client knows for a run. */
+/** The data on which a client runs a recipe. */
 export interface Assumed {
   readonly fields: readonly TypedField[]
   /** Whole fields, perhaps outdated. */
@@ -44,7 +44,7 @@ const keysMax = 20_000
 const fetchesMax = 16
 const slowFetches = { count: 3, ms: 3000 }
 
-/** What a call asks for next. Without `run`, it only reads. */
+/** The next request of a call. Without `run`, it only reads. */
 export interface NextAsk extends Pick<RowCall, 'scope' | 'fetches'> {
   readonly uses: readonly FieldUse[]
   readonly run: Attempt | undefined

@@ -43,7 +43,7 @@ export interface Served {
   readonly key: string
 }
 
-/** What a state means for a request. */
+/** The result of checking a request against a state. */
 export type Verdict =
   /** The write is in the state, or it changes nothing and need not be recorded. */
   | { readonly is: 'done'; readonly result: unknown; readonly version: number }

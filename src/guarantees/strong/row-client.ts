@@ -26,7 +26,8 @@ import { isEarlierRelease } from './short-votes'
 import { type StrongContext, type StrongSettings, setRows } from './state'
 
 /**
- * A register forgets its oldest writers, so a retry needs a recent place to be sure that the operation was not applied.
+ * A register forgets its oldest writers. So a write needs a position at most this old, to prove on retry that it was
+ * not applied.
  */
 const placeMs = 10_000
 /**
@@ -34,7 +35,7 @@ const placeMs = 10_000
  * own changes.
  */
 const answersMax = 100
-/** A connected member says twice a second that it is busy. */
+/** The extra wait for a connected member, which sends a heartbeat twice a second while it is busy. */
 const busyMs = 1000
 const recentBytesMax = 16 * 1024
 
@@ -363,14 +364,14 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
   }
   const members = reachable(context, settings)
   const next = members[(members.indexOf(to as string) + 1) % members.length]
-  // A connection loses nothing, so a second copy would only add to the wait.
+  // The connection is reliable, so a second copy would only add to the wait.
   if (settings.isReliable && to !== undefined && next === to) wait(context, settings, call)
   else sendAsk(context, settings, call, next)
 }
 
 function cancelled(context: StrongContext, call: RowCall): Outcome<never> {
   const { to, ask } = call
-  // That ends its turn.
+  // Releases the turn that the write may hold on its rows.
   if (to !== undefined && ask?.write)
     send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name: ask.name })
   return failureOf(call, call.reason ?? 'No member answered in time.')

@@ -1,7 +1,4 @@
-/**
- * What a client remembers of a register with maps or sets. It only saves transfers: no answer is ever given from it
- * alone.
- */
+/** A client's cache of a register with maps or sets. It only saves transfers: no read is answered from it alone. */
 
 import { DecodeError } from '../../codec/decode-error'
 import { orderedMap } from '../../core/collections/ordered-map'

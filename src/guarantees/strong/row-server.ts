@@ -1,9 +1,9 @@
 /**
  * A member's queue of clients that use maps and sets. All requests that arrive during a round share the next one.
  *
- * Clients do not wait for each other unless they compete for a row. A client that has lost twice gets a turn: others
- * then leave its rows alone until it has written. So a slow client is not starved, and many clients on one row do not
- * all retry.
+ * Clients do not wait for each other unless they compete for a row. A client that has lost twice gets a turn, which
+ * reserves its rows until it has written. So a slow client is not starved, and many clients on one row do not all
+ * retry.
  */
 
 import { note, send, setTimer } from '../../node/effects'
@@ -43,7 +43,7 @@ const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false
 
 /** A round applies at most this many writes, so that one step stays short. */
 const writesMax = 128
-/** How often turns are checked, and waiting clients are told that their answer will come. */
+/** The interval for expiring turns and for heartbeats to waiting clients. */
 const lookMs = 500
 
 const queueOf = ({ strong }: StrongContext, key: string): RowQueue => strong.rows.queues.get(key) ?? emptyQueue
@@ -104,7 +104,7 @@ function overlap(a: readonly FieldUse[], b: readonly FieldUse[]): boolean {
 const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean =>
   write !== undefined && turns.some(turn => overlap(uses, turn.uses))
 
-/** Starts a round for the waiting requests, unless one is under way. */
+/** Starts a round for the waiting requests, unless one is running. */
 function startBatch(context: StrongContext & WithRowGuard, settings: StrongSettings, key: string): void {
   const queue = queueOf(context, key)
   if (queue.waiting.length === 0) return
@@ -125,7 +125,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   }
   setQueue(context, key, { waiting, batch, turns })
   if (batch.length === 0) return
-  // The round may go on in later steps.
+  // The round outlives this step, so it must not capture the mutable context.
   const { self, members, schema } = context
   const served = { context: { self, members, schema }, settings, key }
   const decide = context.rowGuard?.verdicts(context)

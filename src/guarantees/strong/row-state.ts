@@ -1,19 +1,17 @@
-/**
- * What a node remembers about operations on maps and sets: as a member, and as a client.
- */
+/** A node's state for operations on maps and sets, as a member and as a client. */
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { OrderedMap } from '../../core/collections/ordered-map'
 import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 
-/** An ask, with the client that waits for its answer. */
+/** A request, with the client that waits for its answer. */
 export interface RowRequest extends RowsAsk {
   readonly from: string
   readonly sinceMs: number
 }
 
-/** Other clients leave these rows alone until then. */
+/** Reserves some rows for one client until `untilMs`. */
 export interface Turn {
   readonly from: string
   readonly attempt: number
@@ -23,7 +21,7 @@ export interface Turn {
 
 export interface RowQueue {
   readonly waiting: readonly RowRequest[]
-  /** The requests of the round under way. */
+  /** The requests of the running round. */
   readonly batch: readonly RowRequest[]
   readonly turns: readonly Turn[]
   readonly isTimed: boolean
@@ -44,7 +42,7 @@ export interface RowCall {
   readonly attempt: number
   readonly startMs: number
   readonly ask: RowsAsk | undefined
-  /** What the last run has assumed, and what it has made of that. */
+  /** The input of the recipe's last run (`whole` or `partial`), and its output (`made`). */
   readonly whole: RegisterValue
   readonly partial: RegisterValue | undefined
   readonly made: RegisterValue
@@ -54,9 +52,12 @@ export interface RowCall {
   readonly fetches: number
   /** Copies of a write that were sent and not answered. An earlier call of a resumed operation counts as one. */
   readonly open: number
-  /** A place before which the operation was not applied. Undefined until a member has named a recent one. */
+  /**
+   * A position in the register's history before which the operation was not applied. Undefined until a member reports a
+   * recent one.
+   */
   readonly since: number | undefined
-  /** The member that has the current ask, and the members that could not serve it. */
+  /** The member that has the current request, and the members that could not serve it. */
   readonly to: string | undefined
   readonly refusedBy: readonly string[]
   readonly reason: string | undefined
@@ -64,13 +65,13 @@ export interface RowCall {
   readonly misses: number
 }
 
-/** What a client knows of a register (`row-copy.ts`). */
+/** A client's cache of a register. */
 export interface RowCopy {
   /** The fields that were read whole. */
   readonly whole: RegisterValue
   /** For each field, the rows that the last changes have used. The next one is likely to use them again. */
   readonly recent: OrderedMap<RegisterValue>
-  /** The register's place in the last answer, and when that came. */
+  /** The register's position in the last answer, and the time of that answer. */
   readonly place: number
   readonly heardMs: number
 }

@@ -1,5 +1,6 @@
 /**
- * Removes the rows that a client must no longer hold, from its copies and from its disk.
+ * Removes the rows that a client must no longer hold, from its cache and from its disk. A selection is the part of a
+ * map that a filter or read rule lets through.
  */
 
 import { eachChange } from '../../core/collections/ordered-map'

@@ -1,5 +1,6 @@
 /**
- * Applies read rules and filters to what a client asks of a register. `row-batch.ts` does the rest.
+ * Applies read rules and filters to a client's requests, before `row-batch.ts` handles them. A selection is the part of
+ * a map that they let through.
  *
  * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
  */
@@ -169,7 +170,7 @@ export function selectedData(
 ): RowsAnswer['verdict'] {
   const { key } = served
   if (uses.length > 0 && !context.outbox.contacts.has(from)) return { is: 'failed', reason: 'The connection was lost.' }
-  /** After `failed` alone, the client would ask again until its deadline. */
+  /** After `failed` alone, the client would retry until its deadline. */
   const denied = (reason: string): RowsAnswer['verdict'] => {
     deny(context, from, 'strong', asked, reason)
     return { is: 'failed', reason }

@@ -1,7 +1,8 @@
 /**
- * Keeps the selections of a member's clients up to date, and notifies only the clients whose rows have changed.
+ * Keeps each client's selections (the rows that its filters and read rules let through) up to date, and notifies only
+ * the clients whose rows have changed.
  *
- * Another member's notice does not say what has changed. So this member reads the register, and compares.
+ * Another member's notice does not name the changed rows. So this member reads the register, and compares.
  */
 
 import type { AnyChamp } from '../../core/collections/champ'

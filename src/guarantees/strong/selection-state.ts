@@ -1,5 +1,6 @@
 /**
- * The messages and the state of the part that serves selections (`selection-part.ts`).
+ * The messages and state of `selection-part.ts`. A selection is the part of a map that a filter or read rule lets
+ * through.
  */
 
 import type { OrderedMap } from '../../core/collections/ordered-map'
@@ -28,11 +29,11 @@ export interface SelectionMessage {
   readonly names: readonly string[]
 }
 
-/** What one client selects and watches in a register. */
+/** One client's selections and subscriptions in a register. */
 export interface Selector {
   /** Its watched filters, by the names of their selections. */
   readonly filters: ReadonlyMap<string, Filter>
-  /** What it has read from this member. The selection of a whole map has the name of the map. */
+  /** The selections that it has read from this member. That of a whole map has the name of the map. */
   readonly selections: ReadonlyMap<string, Selection>
   /** True if it watches the whole register, and a read rule decides about its notices. */
   readonly isWatching: boolean
@@ -45,7 +46,7 @@ export interface Interest extends Wanted {
   readonly peer: string
 }
 
-/** What all clients of a register want, in a form that is quick to scan. */
+/** An index of all clients' subscriptions in a register. */
 export interface Interests {
   readonly selections: readonly Interest[]
   /** By field: the clients that watch the register, and have not selected all their rows of that field. */
@@ -59,11 +60,10 @@ export interface SelectedRegister {
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
   readonly clients: OrderedMap<Selector>
-  /** Made of `clients` when it is needed. */
+  /** Derived from `clients` on demand. */
   readonly interests?: Interests | undefined
 }
 
-/** What the part adds to the state of a node. */
 export interface WithSelections extends WithRowGuard {
   /** On a member: by key. */
   selected: OrderedMap<SelectedRegister>

@@ -43,7 +43,7 @@ function withValue(message: StrongMessage, value: RegisterValue): StrongMessage 
   return { ...message, [part]: { ...whole, value: { ...state, value } } }
 }
 
-/** Returns a promise for a proposer that has said what it holds. */
+/** Returns a promise that omits what the proposer already holds. */
 export function shortPromise(
   { key, name }: Of<'ask'>,
   { accepted, value }: Extract<StrongAnswer, { readonly kind: 'promised' }>,
@@ -184,7 +184,7 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
   const ballot = run?.state.ballot ?? (hint && ballotOf(hint.ballot.counter - 1, hint.ballot.proposer))
   const value = run?.state.value ?? hint?.state
   const link = JSON.stringify([to, key])
-  // Accepts that were under way fail as well, and need no second copy.
+  // Accepts that were already in flight fail too, and need no second copy.
   if (ballot === undefined || value === undefined || isBelow(lacked, rows.caughtUp.get(link) ?? noBallot)) return
   setRows(context, { caughtUp: rows.caughtUp.with(link, ballot) })
   send<StrongMessage>(context, to, {

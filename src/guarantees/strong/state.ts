@@ -1,5 +1,6 @@
 /**
- * What a node remembers of strong data: its acceptors, and the operations that it runs for others and itself.
+ * A node's state for strong fields: its acceptors, its operations, and the queues of its clients (peers without a
+ * vote).
  */
 
 import type { OperationId } from '../../core/base/operation-id'
@@ -17,14 +18,13 @@ import type { RowsAsk, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
 
-/** What strong data are made of. */
 export interface StrongSettings {
   readonly keys: readonly string[]
   readonly fields: readonly (TypedField & { readonly key: string })[]
   readonly operationsMax: number
   /** True if connections lose and repeat nothing. */
   readonly isReliable?: boolean
-  /** Decides about changes by peers that have no vote; undefined where everything is allowed. */
+  /** Authorizes the changes of clients. Undefined if all changes are allowed. */
   readonly changeFilter: ChangeFilter | undefined
   /** Throws while that code is not loaded. Only a member with clients needs it. */
   readonly rowServer: () => RowServer
@@ -38,53 +38,48 @@ export interface RowServer {
   leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void
 }
 
-/** What an acceptor of strong data must never forget. */
+/** The durable state of one register's acceptor. */
 export type StrongAcceptor = AcceptorState<CasState<RegisterValue>>
 
-/** The strong data of a node. */
 export interface StrongState {
-  /** The acceptors by key, those that were asked at least once. */
+  /** The acceptors that have voted at least once, by key. */
   readonly acceptors: OrderedMap<StrongAcceptor>
-  /** Keys whose record is damaged: what was promised there is forgotten, so this node has no vote on them. */
+  /** Keys whose record is damaged. Their promises are lost, so this node does not vote on them. */
   readonly lost: readonly string[]
   /** Operations that have ended in this step. */
   readonly ended: readonly Ended[]
-  /** At most one operation a key, so that a writer's operations are begun one after another. */
+  /** At most one per key, so that a writer's operations begin in order. */
   readonly running: readonly RunningOperation[]
   readonly waiting: readonly WaitingOperation[]
-  /** What the last operation of a key left for the next. */
+  /** The hint from each key's last operation, which can save the next one a round trip. */
   readonly hints: OrderedMap<CasHint<RegisterValue>>
-  /**
-   * A member that carries out what this node does to strong data, which has no vote; undefined until one has offered
-   * it.
-   */
+  /** On a client: the member that runs its operations, once one is chosen. */
   readonly proxy: string | undefined
   /** A change of members that this node carries out. */
   readonly move: Move | undefined
-  /** The peers without a vote that use a register through this member, by key. */
+  /** The clients that use a register through this member, by key. */
   readonly queues: OrderedMap<ClientQueue>
-  /** What was passed on to other members for peers, by operation and attempt. */
+  /** The requests that were forwarded to other members, by operation and attempt. */
   readonly relays: ReadonlyMap<string, Relay>
   readonly isRelayTimed: boolean
-  /** Members that were silent, and until when nothing is passed on to them. */
+  /** For each silent member, the time until which nothing is forwarded to it. */
   readonly avoided: ReadonlyMap<string, number>
   readonly rows: RowsState
 }
 
-/** What makes maps and sets cost per key. */
+/** The state that lets an operation on a map or set cost only as much as the keys that it uses. */
 export interface RowsState {
-  /** What is on disk of each register. */
   readonly saved: OrderedMap<SavedRegister>
   /** For each member and register, the last accept that was repeated because the member lacked its base. */
   readonly caughtUp: OrderedMap<Ballot>
   /** On a member: the clients that wait, by register. */
   readonly queues: OrderedMap<RowQueue>
-  /** On a client: its operations under way, one per register, and what it knows of each register. */
+  /** On a client: its operations, of which one per register runs, and its cache of each register. */
   readonly calls: readonly RowCall[]
   readonly copies: OrderedMap<RowCopy>
 }
 
-/** What is on disk of a register. */
+/** The size and number of a register's records on disk. */
 export interface SavedRegister {
   readonly wholeBytes: number
   /** The number of differences that count, and their bytes. */
@@ -101,22 +96,22 @@ export function setRows(context: StrongContext, parts: Partial<RowsState>): void
   })
 }
 
-/** An ask of a peer that another member answers. */
+/** A client's request that was forwarded to another member. */
 export interface Relay {
   readonly from: string
   readonly to: string
-  /** As it was asked last. */
+  /** The id of the latest request. */
   readonly name: AskName
   readonly isRead: boolean
   readonly isAnswered: boolean
   readonly sinceMs: number
   /** How often the timer has found it without an answer. */
   readonly looks: number
-  /** The state that the peer was given to build on, and for which call. Kept where changes are filtered. */
+  /** The state that the client received, and for which call. The change filter compares its write with it. */
   readonly given: { readonly call: number; readonly state: CasState<RegisterValue> } | undefined
 }
 
-/** Strong data with some parts changed. Written out, since a spread takes ten times as long. */
+/** Returns an updated copy. The properties are written out, since a spread takes ten times as long. */
 export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
   const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } =
     strong
@@ -126,26 +121,24 @@ export function strongWith(strong: StrongState, parts: Partial<StrongState>): St
   )
 }
 
-/** What is done to a register: for a client, or as a part of a change of members. */
+/** The kinds of operations on a register. */
 export type StrongWork =
   | StrongRequest
   | RoundWork
   | BatchWork
   /** Keeps other operations from starting once it is held. It never runs (`direct.ts`). */
   | { readonly kind: 'claim'; readonly isHeld: boolean }
-  /** Carries a register over to the next members, by a read in the joint epoch. */
+  /** Copies a register to the new members, by a read in the joint epoch. */
   | { readonly kind: 'transfer' }
   /** Starts a joint epoch with the same members, so that this member catches up. */
   | { readonly kind: 'renew' }
-  /** Ends this joint epoch, for which this was carried over, and no later one. */
+  /** Ends exactly this joint epoch. `carried` lists the transferred keys. */
   | { readonly kind: 'settle'; readonly epoch: number; readonly carried: readonly string[] }
 
-/**
- * One round for many: the state that they have made of the one before, and those who want to know what is agreed on.
- */
+/** One round for many clients: the writers in `made`, and the readers that wait for the agreed state. */
 export interface RoundWork {
   readonly kind: 'round'
-  /** The state that `next` was made of. Without them the round only looks. */
+  /** The state that `next` is based on. Without the two, the round only reads. */
   readonly base: CasState<RegisterValue> | undefined
   readonly next: CasState<RegisterValue> | undefined
   readonly made: readonly QueuedClient[]
@@ -159,24 +152,21 @@ export interface BatchWork {
   readonly epoch: number
 }
 
-/** A peer without a vote that waits for an answer. */
+/** A client that waits for an answer. */
 export interface QueuedClient {
   readonly from: string
-  /** The member that has passed it on. */
+  /** The member that forwarded the request. */
   readonly via: string | undefined
   readonly name: AskName
-  /** Whether there is no change of it that would be in the register. */
+  /** True if the register will not record its operation. */
   readonly isRead: boolean
-  /**
-   * Whether its program asks all members at once, and needs a majority of them: then these cannot lead one after
-   * another.
-   */
+  /** True if the client contacts all members and needs a majority of them. They then cannot take turns to lead. */
   readonly asksAll: boolean
-  /** When it came, or has got its turn. */
+  /** The time of its arrival, or of the start of its turn. */
   readonly sinceMs: number
 }
 
-/** What a peer has made of the last state that it knows. */
+/** A change that a client sent without a turn, based on the last state that it knew. */
 export interface EarlyChange extends QueuedClient {
   readonly asked: CasState<RegisterValue>
 }
@@ -191,29 +181,29 @@ export interface SlowClient {
 
 /** Peers that use a register through this member. */
 export interface ClientQueue {
-  /** Those who want to change it, in the order in which they get their turn. */
+  /** The writers, in the order of their turns. */
   readonly waiting: readonly QueuedClient[]
-  /** Whose turn it is. */
+  /** The client that has the turn. */
   readonly holder: QueuedClient | undefined
-  /** Whose turn it was when the timer ran out last. */
+  /** The holder at the last timer tick. */
   readonly seen: QueuedClient | undefined
   /**
-   * What the next round begins with, and what `made` has made of it: the state that the next change builds on.
-   * Undefined until a round has looked.
+   * `newest` is `base` with the changes of `made`, and the next change builds on it. Both are undefined until a round
+   * has read the register.
    */
   readonly base: CasState<RegisterValue> | undefined
   readonly newest: CasState<RegisterValue> | undefined
-  /** Those whose changes are for the next round. */
+  /** The clients whose changes go into the next round. */
   readonly made: readonly QueuedClient[]
-  /** Changes that were made without a turn, to be compared with the newest state once a round has looked. */
+  /** These are compared with the newest state once a round has read it. */
   readonly early: readonly EarlyChange[]
-  /** Those who are told what the next round finds. */
+  /** The clients that receive the result of the next round. */
   readonly readers: readonly QueuedClient[]
-  /** Whose change must be made again: they go before others. */
+  /** The clients that must redo a change. They go first. */
   readonly again: readonly string[]
   /** How long turns have taken lately, on average. */
   readonly tookMs: number
-  /** Those whose turn was over before they had answered. */
+  /** The clients whose turn expired before they answered. */
   readonly slow: ReadonlyMap<string, SlowClient>
   /** Another member that changes the register for its own clients: since when, and when it did so last. */
   readonly other: { readonly name: string; readonly sinceMs: number; readonly lastMs: number } | undefined
@@ -221,7 +211,7 @@ export interface ClientQueue {
   readonly leader: { readonly name: string; readonly untilMs: number } | undefined
   /** When the timer fired last. */
   readonly lookedMs: number
-  /** Whether the timer runs that looks after them. */
+  /** True while the queue's timer is set. */
   readonly isTimed: boolean
 }
 
@@ -230,7 +220,7 @@ export interface WaitingOperation {
   readonly id: OperationId
   readonly key: string
   readonly work: StrongWork
-  /** Whether it may have been tried before. */
+  /** True if it may have been attempted before. */
   readonly isRetry: boolean
 }
 
@@ -239,14 +229,14 @@ export interface RunningOperation extends WaitingOperation {
   readonly attempt: number
   readonly operation: CasOperation<RegisterValue, unknown>
   readonly state: CasOperation<RegisterValue, unknown>['initial']
-  /** The epoch in which it asks. */
+  /** The epoch of its requests. */
   readonly epoch: number
-  /** The members that are asked one after another to carry it out; undefined when all are asked for their votes. */
+  /** The members to try in turn as its proxy. Undefined if this node proposes directly. */
   readonly proxies: readonly string[] | undefined
   readonly patience: Patience
 }
 
-/** How long a running operation has waited, and for whom (`patience.ts`). */
+/** The retry state of a running operation (`retries.ts`). */
 export interface Patience {
   /** The one of its `proxies` that it asks now. */
   readonly proxy: string | undefined
@@ -256,15 +246,15 @@ export interface Patience {
   readonly heardMs: number
 }
 
-/** How far a change of members is. */
+/** The progress of a change of members. */
 export interface Move {
-  /** The joint epoch that is to be left. */
+  /** The joint epoch, in which both the old and the new members vote. */
   readonly epoch: number
-  /** The keys that are still to be carried over. */
+  /** The keys that remain to be transferred. */
   readonly left: readonly string[]
-  /** Those that were. */
+  /** The transferred keys. */
   readonly carried: readonly string[]
-  /** Whoever asked for it; nobody when it is taken up from another node. */
+  /** The requests that wait for it. Empty if it was taken over from another node. */
   readonly clients: readonly WaitingOperation[]
 }
 
@@ -276,7 +266,6 @@ export interface Ended {
   readonly leader?: string
 }
 
-/** What the part adds to the state of a node. */
 export interface WithStrong {
   strong: StrongState
 }

@@ -37,7 +37,7 @@ export const votePrefix = 'strong/'
 const voteMark = 0x53a4
 /** Smaller registers are always written whole. */
 const wholeBytesMin = 1024
-/** What a storage needs for a record besides its value. */
+/** The storage overhead of one record. */
 const recordBytes = 48
 
 const diffRecord = (prefix: string, key: string, number: number): string => `${prefix}\u0001${number} ${key}`
