@@ -1,5 +1,5 @@
 /**
- * What applications use: data types, guarantees, verbs, outcomes, views and undo.
+ * The main entry point: data types, guarantees, functions on replicas, outcomes, views and undo.
  *
  * @packageDocumentation
  */
@@ -169,7 +169,7 @@ export { derive, select, view } from './views/view'
 export { evolve } from './schema/migrate/evolve'
 export { added, mapped, removed, renamed } from './schema/migrate/steps'
 
-// Names with an entry point of their own. The build puts the mark on each of them, where editors see it.
+// These names have their own entry points. The build copies the deprecation to each name, so that editors show it.
 
 /** @deprecated Import it from `meldkit/clocks`. */
 export * from './entries/clocks'

@@ -1,5 +1,5 @@
 /**
- * Causal contexts: the set of all dots seen, as a version vector plus the ranges beyond its gaps.
+ * Causal contexts: the set of all dots (write ids) seen, as a version vector plus the ranges beyond its gaps.
  *
  * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs. The run
  * that starts at 1 is the version vector's entry. The remaining runs are the dot cloud, which is almost always empty. A
@@ -58,7 +58,7 @@ export function hasSeen(context: CausalContext, id: ReplicaId, counter: number):
   return runs !== undefined && inRuns(runs, counter)
 }
 
-/** Whether all dots `from … to` of one replica were seen. */
+/** Returns true if the context contains all dots `from` to `to` of one replica. */
 export function hasSeenAll(context: CausalContext, id: ReplicaId, from: number, to: number): boolean {
   const runs = getOf(context, id)
   return runs !== undefined && hasRange(runs, from, to)
@@ -93,15 +93,11 @@ function runsLeq(a: Runs, b: Runs = []): boolean {
   return true
 }
 
-/** Whether two contexts hold the same dots. */
 export function sameContexts(a: CausalContext, b: CausalContext): boolean {
   return countReplicas(a) === countReplicas(b) && contextLeq(a, b) && contextLeq(b, a)
 }
 
-/**
- * The context, as the same reference as another one if that holds the same dots: versions that share structure are
- * compared quickly.
- */
+/** Returns `other` if it equals `context`, and otherwise `context`. Shared references make later comparisons fast. */
 export function sharedContext(context: CausalContext, other: CausalContext): CausalContext {
   return sameContexts(context, other) ? other : context
 }
@@ -182,16 +178,13 @@ const count = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
   parts => parts.reduce((sum, dots) => sum + dots, 0),
 )
 
-// A set of counters of one replica as runs: a flat array `[from, to, from, to, …]`, both ends included.
-//
-// Canonical form: runs ascend, are disjoint and never adjacent, so equal sets are equal arrays. Ranges and not single
-// numbers bound the memory that reordered deltas cost. Every operation passes over the runs, never over
-// the counters inside, so a hostile range of 2^50 dots costs what a range of one costs.
+// Runs have one canonical form, so equal sets are equal arrays. Storing ranges bounds the memory that reordered deltas
+// cost. No operation loops over the counters in a run, so a hostile range of 2^50 dots costs as much as one dot.
 
 /** Inclusive ranges of counters as `[from, to, from, to, …]`. They ascend and do not touch. Counters start at 1. */
 export type Runs = readonly number[]
 
-/** The index of the first run that ends at or after `n`; the length if there is none. O(log runs). */
+/** Returns the index of the first run that ends at or after `n`, or the length if there is none. O(log runs). */
 export function runReaching(runs: Runs, n: number): number {
   let low = 0
   let high = runs.length >> 1
@@ -203,14 +196,14 @@ export function runReaching(runs: Runs, n: number): number {
   return 2 * low
 }
 
-/** Whether counter `n` is in the set. O(log runs). */
+/** O(log runs). */
 export function inRuns(runs: Runs, n: number): boolean {
   return hasRange(runs, n, n)
 }
 
-/** The union; `a` itself when `b` adds nothing, `b` itself when `a` adds nothing. */
+/** Returns the union. That is `a` itself if `b` adds nothing, and `b` itself if `a` adds nothing. */
 export function uniteRuns(a: Runs, b: Runs): Runs {
-  // Most often `b` goes on where `a` ends.
+  // Fast path: `b` starts right after the end of `a`.
   const last = a.length - 1
   if (b.length === 2 && last > 0 && b[0] === (a[last] as number) + 1) {
     if (last === 1) return [a[0] as number, b[1] as number]
@@ -240,7 +233,7 @@ function uniteAllRuns(a: Runs, b: Runs): Runs {
     const from = (fromA ? a[i++] : b[j++]) as number
     const to = (fromA ? a[i++] : b[j++]) as number
     const last = out.length - 1
-    // Overlapping or adjacent runs become one: a gap of nothing is no gap.
+    // Merge runs that overlap or touch.
     if (last > 0 && from <= (out[last] as number) + 1) out[last] = Math.max(to, out[last] as number)
     else out.push(from, to)
   }
@@ -251,7 +244,7 @@ function sameRuns(a: Runs, b: Runs): boolean {
   return a.length === b.length && a.every((end, i) => end === b[i])
 }
 
-/** Whether all counters of a range are in the set. O(log runs). */
+/** Returns true if the runs contain all counters of a range. O(log runs). */
 export function hasRange(runs: Runs, from: number, to: number): boolean {
   const at = runReaching(runs, to)
   return at < runs.length && from >= (runs[at] as number)
@@ -267,7 +260,7 @@ function disjointRuns(a: Runs, b: Runs): boolean {
   return true
 }
 
-/** The counters of `a` that are not in `b`; `a` itself when they share none. */
+/** Returns the counters of `a` that are not in `b`, or `a` itself if they share none. */
 export function subtractRuns(a: Runs, b: Runs): Runs {
   return nearEnds(a, b, subtractAllRuns)
 }
@@ -290,18 +283,16 @@ function subtractAllRuns(a: Runs, b: Runs): Runs {
   return touched ? out : a
 }
 
-/** How many counters the set holds. */
+/** Returns the number of counters in all runs. */
 export function countRuns(runs: Runs): number {
   let count = 0
   for (let i = 0; i < runs.length; i += 2) count += (runs[i + 1] as number) - (runs[i] as number) + 1
   return count
 }
 
-// Collects the gone dots that pass a reader or a writer, and makes one context of them when asked.
-//
-// They come in the order of keys, not of dots; sorting once keeps n of them at O(n log n).
+// Encoders and decoders visit dots in key order. Collecting them and sorting once builds their context in O(n log n).
 
-/** Ranges of dots in any order, as they come; undefined before the first. */
+/** Unsorted ranges of dots, or undefined while there are none. */
 export type CollectedDots = GoneRange[] | undefined
 
 interface GoneRange extends Dot {
@@ -309,7 +300,7 @@ interface GoneRange extends Dot {
   readonly to: number
 }
 
-/** The dots and one more, or a range of them. */
+/** Adds a dot or a range. Mutates `dots`, and returns it. */
 export function collectDot(dots: CollectedDots, id: ReplicaId, counter: number, to: number = counter): CollectedDots {
   const range = { id, counter, to }
   if (dots === undefined) return [range]
@@ -317,7 +308,6 @@ export function collectDot(dots: CollectedDots, id: ReplicaId, counter: number, 
   return dots
 }
 
-/** The context of the dots. */
 export function contextOfDots(dots: CollectedDots): CausalContext {
   if (dots === undefined) return emptyContext()
   // Most often a change replaces one dot.

@@ -1,7 +1,7 @@
 /**
- * A dot names one write: the replica that made it and its counter there (1, 2, 3 … without gaps at its origin).
+ * A dot identifies one write by its replica and a counter, like an ID in Yjs. Each replica counts 1, 2, 3 without gaps.
  *
- * In memory a dot is two fields of whatever it names; the text form `3@alice` is for canonical JSON, errors and docs.
+ * In memory, the two fields are stored directly on the write. The text form `3@alice` is for JSON, errors and docs.
  */
 import { invariant, show } from '../core/base/error'
 import { type ReplicaId, replicaId } from './replica-id'
@@ -48,7 +48,6 @@ export function dot(id: string, counter: number): Dot {
   return { id: replicaId(id), counter }
 }
 
-/** Whether a number can be the counter of a dot. */
 export function isCounter(counter: number): boolean {
   return Number.isSafeInteger(counter) && counter >= 1 && counter <= counterMax
 }

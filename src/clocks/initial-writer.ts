@@ -1,13 +1,12 @@
 /**
- * The reserved writers of initial content. Their ids tell the field, also to a program that does not declare that
- * content.
+ * The reserved replica ids under which initial content is written. Each id includes a hash of the field's name, so a
+ * program can find the field without declaring that content.
  */
 
 import { hashKey } from '../core/collections/key'
 import type { CausalContext } from './causal-context'
 import { mapReplicas } from './replica-map'
 
-/** The start of their ids. */
 export const initialPrefix = '~initial-'
 
 /** Returns the name of all writers of initial content in a top-level field. */
@@ -21,8 +20,8 @@ export function isInitialWriter(id: string, field?: string): boolean {
 }
 
 /**
- * Returns the dots that identify some changes. Those of initial content do not, since all first edits of a field share
- * them.
+ * Removes the dots of initial content, unless nothing would remain. They cannot identify a change, because all first
+ * edits of a field share them.
  */
 export function authoredDots(dots: CausalContext): CausalContext {
   const authored = mapReplicas(dots, (runs, id) => (isInitialWriter(id) ? undefined : runs))

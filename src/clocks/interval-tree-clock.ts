@@ -1,12 +1,11 @@
 /**
- * Interval tree clocks: causality for replicas that come and go, without names.
+ * Interval tree clocks track causality among unnamed replicas that join and leave.
  *
- * A stamp is an id, the part of the interval from 0 to 1 that its holder owns, and an event, a height over that
- * interval. Forking halves the id, joining gives both halves back, an event raises the height over what is owned. So
- * the size follows the number of live replicas, not of all that ever were. Left out: dots; the data types here need
- * names, this clock is for timestamps. The trees themselves are in `interval-tree.ts`.
+ * A stamp has an id, the part of the interval from 0 to 1 that it owns, and an event, a height over that interval. A
+ * fork splits the id, a join reunites the parts, and an event raises the height over the owned part. A stamp's size
+ * therefore depends only on the live replicas. These clocks are for timestamps: the data types need named replicas.
  *
- * Source: Almeida, Baquero & Fonte, "Interval Tree Clocks" (OPODIS 2008). We differ in a bound on the depth of ids.
+ * Source: Almeida, Baquero & Fonte, "Interval Tree Clocks" (OPODIS 2008). Unlike the paper, we limit the depth of ids.
  */
 import { invariant, show } from '../core/base/error'
 import { readItc } from './input/interval-trees'
@@ -188,7 +187,6 @@ export function itcCompare(a: ItcStamp, b: ItcStamp): Order {
   return isBelow ? 'before' : 'concurrent'
 }
 
-/** The only maker of stamps. */
 export function stampOf(id: IntervalId, event: IntervalEvent): ItcStamp {
   return { id, event }
 }

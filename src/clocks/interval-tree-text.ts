@@ -1,8 +1,7 @@
 /**
- * The text form of interval tree stamps: `id;event`, as in the paper but without blanks.
- *
- * An id is `0`, `1` or `(left,right)`, an event a number or `(base,left,right)`. One stamp has one text. Left out: the
- * paper's bit encoding, which saves bytes that no part of the library sends.
+ * The text form of a stamp is `id;event`, as in the paper but without spaces. An id is `0`, `1` or `(left,right)`. An
+ * event is a number or `(base,left,right)`. Each stamp has exactly one text. We omit the paper's bit encoding, because
+ * the library never sends these stamps.
  */
 import { invariant, show } from '../core/base/error'
 import { readItc } from './input/interval-trees'
@@ -42,7 +41,7 @@ export function itcText(stamp: ItcStamp): string {
  */
 export function parseItc(text: string): ItcStamp {
   const stamp = typeof text === 'string' && text.length <= itcTextLengthMax ? read(text) : undefined
-  // Trees are built in normal form, so a text that was not reads back as another one.
+  // Parsing normalizes the trees, so only text in normal form survives the round trip.
   const isCanonical = stamp !== undefined && maxOf(stamp.event) <= Number.MAX_SAFE_INTEGER && itcText(stamp) === text
   invariant(isCanonical, 'argument', () => {
     return `Interval tree clock: expected "id;event" in normal form, as "(1,0);(0,1,0)", got ${show(text)}.`
@@ -58,7 +57,7 @@ function eventText(event: IntervalEvent): string {
   return typeof event === 'number' ? `${event}` : `(${event.base},${eventText(event.left)},${eventText(event.right)})`
 }
 
-/** Either tree as read: a number, or a node of two or three parts. */
+/** A parsed id or event: a number, or a node with two or three parts. */
 type Parsed = number | readonly Parsed[]
 
 function read(text: string): ItcStamp | undefined {
@@ -68,7 +67,7 @@ function read(text: string): ItcStamp | undefined {
   return id === undefined || event === undefined ? undefined : stampOf(id, event)
 }
 
-/** Reads without recursion: a stack of open nodes, so that depth costs nothing before it is checked. */
+/** Uses a stack instead of recursion, so that deep input cannot overflow the call stack. */
 function readTree(text: string): Parsed | undefined {
   const open: Parsed[][] = [[]]
   for (const [token] of text.matchAll(/[0-9]{1,16}|./gs)) {

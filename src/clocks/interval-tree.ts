@@ -1,8 +1,8 @@
 /**
  * The two trees of an interval tree clock, and the paper's functions on them, in its order and under its names.
  *
- * Internal to `interval-tree-clock.ts`. Both trees are kept in normal form: an id never has two equal leaves under one
- * node, of an event's two kids the lower always starts at 0. Recursion goes as deep as ids do, at most 1,000 levels.
+ * Both trees are kept in normal form. An id never has two equal leaves under one node. The lower of an event's two
+ * children always starts at 0. Recursion is as deep as the id, at most 1,000 levels.
  *
  * Source: Almeida, Baquero & Fonte, "Interval Tree Clocks" (OPODIS 2008), section 5. `unite` is their `sum`.
  */
@@ -16,15 +16,15 @@ export type IntervalEvent =
   | number
   | { readonly base: number; readonly left: IntervalEvent; readonly right: IntervalEvent }
 
-/** The most levels of an id: bounds the recursion. */
+/** Bounds the recursion. */
 export const itcDepthMax = 1000
 
-/** The id of two halves, in normal form if they are. */
+/** Creates an id node. The result is in normal form if both halves are. */
 export function idOf(left: IntervalId, right: IntervalId): IntervalId {
   return left === right && typeof left === 'number' ? left : { left, right }
 }
 
-/** The event of a base and two kids, in normal form if they are. */
+/** Creates an event node. The result is in normal form if both children are. */
 export function eventOf(base: number, left: IntervalEvent, right: IntervalEvent): IntervalEvent {
   if (left === right && typeof left === 'number') return base + left
   const least = Math.min(minOf(left), minOf(right))
@@ -50,7 +50,7 @@ function lift(event: IntervalEvent, by: number): IntervalEvent {
   return typeof event === 'number' ? event + by : { base: event.base + by, left: event.left, right: event.right }
 }
 
-/** Two ids that together own what one did. */
+/** Splits an id into two disjoint ids. */
 export function split(id: IntervalId): readonly [IntervalId, IntervalId] {
   if (id === 0) return [0, 0]
   if (id === 1) return [idOf(1, 0), idOf(0, 1)]
@@ -65,7 +65,7 @@ export function split(id: IntervalId): readonly [IntervalId, IntervalId] {
   return [idOf(id.left, 0), idOf(0, id.right)]
 }
 
-/** The id that owns what both own; they must not overlap. */
+/** Returns the union of two ids. Throws if they overlap. */
 export function unite(a: IntervalId, b: IntervalId): IntervalId {
   if (a === 0) return b
   if (b === 0) return a
@@ -75,7 +75,7 @@ export function unite(a: IntervalId, b: IntervalId): IntervalId {
   return idOf(unite(a.left, b.left), unite(a.right, b.right))
 }
 
-/** Whether `a`, raised by `up`, is nowhere higher than `b`. */
+/** Returns true if `a`, raised by `up`, is nowhere higher than `b`. */
 export function eventLeq(a: IntervalEvent, b: IntervalEvent, up = 0): boolean {
   if (minOf(a) + up > minOf(b)) return false
   if (typeof a === 'number') return true
@@ -84,7 +84,7 @@ export function eventLeq(a: IntervalEvent, b: IntervalEvent, up = 0): boolean {
   return eventLeq(a.left, b.left, rise) && eventLeq(a.right, b.right, rise)
 }
 
-/** The higher of both, everywhere. */
+/** Returns the pointwise maximum. */
 export function joinEvents(a: IntervalEvent, b: IntervalEvent): IntervalEvent {
   if (a === b) return a
   if (typeof a === 'number' && typeof b === 'number') return Math.max(a, b)
@@ -96,7 +96,7 @@ export function joinEvents(a: IntervalEvent, b: IntervalEvent): IntervalEvent {
   return eventOf(low.base, left, joinEvents(low.right, lift(high.right, rise)))
 }
 
-/** The event raised over owned parts as far as that makes the tree simpler, and no further than its own maximum. */
+/** Raises the owned parts of an event where that simplifies the tree, but never above its maximum. */
 export function fill(id: IntervalId, event: IntervalEvent): IntervalEvent {
   if (id === 0 || typeof event === 'number') return event
   if (id === 1) return maxOf(event)
@@ -111,20 +111,20 @@ export function fill(id: IntervalId, event: IntervalEvent): IntervalEvent {
   return eventOf(event.base, fill(id.left, event.left), fill(id.right, event.right))
 }
 
-/** A grown event and what it cost: a new node weighs more than any depth. */
+/** The result of `grow`. Adding a node costs more than any depth. */
 interface Grown {
   readonly event: IntervalEvent
   readonly cost: number
 }
 
-/** The event with one added to some owned part, where that makes the tree least larger. `id` owns something. */
+/** Adds 1 to the owned part where that enlarges the tree least. `id` must not be 0. */
 export function grow(id: IntervalId, event: IntervalEvent): Grown {
   if (typeof event === 'number') {
     if (id === 1) return { event: event + 1, cost: 0 }
     const grown = grow(id, nodeOf(event))
     return { event: grown.event, cost: grown.cost + itcDepthMax + 1 }
   }
-  // `fill` turned whatever a whole part stood under into one height, so `id` has two parts here.
+  // `fill` has flattened every fully owned subtree, so `id` has two halves here.
   const parts = id as Exclude<IntervalId, number>
   const left = parts.left === 0 ? undefined : grow(parts.left, event.left)
   const right = parts.right === 0 ? undefined : grow(parts.right, event.right)

@@ -1,14 +1,13 @@
 /**
- * What each replica is known to have seen: one version vector per replica, in one membership epoch.
+ * Matrix clocks record the changes that each member has acknowledged: one version vector per member.
  *
- * A dot that every member is known to have seen is causally stable: nothing concurrent with it can still arrive from a
- * member, so metadata that only concurrency needs can go. That is the column minimum of the matrix. One silent member
- * blocks it, and only a new epoch without that member helps. Left out: how acknowledgements travel, and who decides on
- * epochs.
+ * A write is causally stable once every member has seen it, which the column minimum shows. No member can then send a
+ * concurrent write, so metadata for conflicts can be dropped. One silent member blocks this until a new membership
+ * epoch excludes it. The caller delivers acknowledgements and chooses epochs.
  *
  * Source: Wuu & Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems" (PODC 1984), and
- * Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We differ in the epoch: rows
- * of different epochs are never combined, since a member that lost its state returns in a new one.
+ * Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We add epochs, and never
+ * combine rows of different ones, because a member that lost its state rejoins in a new epoch.
  */
 import { invariant, show } from '../core/base/error'
 import type { Dot } from './dot'

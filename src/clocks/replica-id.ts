@@ -12,7 +12,7 @@ import { invariant, show } from '../core/base/error'
 /** The id of one writer: `name`, or `name#incarnation` for an incarnation above 0. Ids sort by UTF-16 code units. */
 export type ReplicaId = Brand<string, 'ReplicaId'>
 
-/** The longest accepted id, in UTF-16 code units: bounds what a hostile message can make a version vector hold. */
+/** In UTF-16 code units. Limits the memory that a hostile message can add to a version vector. */
 export const replicaIdLengthMax = 128
 
 /** A name without the two separators, then the incarnation if it is not 0. */
@@ -49,11 +49,11 @@ export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly
   return at < 0 ? { name: id, incarnation: 0 } : { name: id.slice(0, at), incarnation: Number(id.slice(at + 1)) }
 }
 
-/** What is accepted, for messages. */
+/** Describes a valid id in error messages. */
 export const replicaIdForm =
   'a well-formed name of 1 to 128 UTF-16 units without "@" and "#", optionally followed by "#" and an incarnation from 1 to 2^53 - 1'
 
-/** Whether a text is a replica id. Decoders use it to answer with their own error. */
+/** Validates without throwing, so that decoders can throw their own error. */
 export function isReplicaId(text: unknown): text is ReplicaId {
   return (
     typeof text === 'string' &&
@@ -64,16 +64,15 @@ export function isReplicaId(text: unknown): text is ReplicaId {
   )
 }
 
-// With the u flag a surrogate class matches only surrogates that are not part of a pair. Made once: bundlers write it
-// as a call.
+// With the u flag, this matches only unpaired surrogates. It is hoisted because bundlers compile it to `new RegExp`.
 const loneSurrogate = /\p{Surrogate}/u
 
-/** Whether a string holds no lone surrogate, so that UTF-8 keeps it as it is. */
+/** Returns true if a string has no lone surrogate, and therefore survives UTF-8 encoding. */
 export function isWellFormed(text: string): boolean {
   return !loneSurrogate.test(text)
 }
 
-/** Where `id` stands in sorted `ids`, or the bitwise complement of where it would be inserted. O(log w). */
+/** Returns the index of `id` in sorted `ids`, or the bitwise complement of its insertion point. O(log ids). */
 export function findReplica(ids: readonly ReplicaId[], id: ReplicaId): number {
   let low = 0
   let high = ids.length - 1

@@ -1,10 +1,10 @@
 /**
  * An immutable map from replica ids to values: two parallel arrays, sorted by id.
  *
- * It is the shape behind version vectors, causal contexts and per-writer counters. Writers are mostly few and read
- * often: a lookup is a binary search, a join one linear pass, and versions with the same writers share one id array.
- * Beyond 256 writers the entries are in a tree (`replica-tree.ts`), and the arrays are made when somebody reads them:
- * use the functions here instead, which cost O(log w) for one entry and skip what two versions share.
+ * Version vectors, causal contexts and counters are built on it. Most maps are small: a lookup is a binary search, a
+ * join is one pass, and versions with the same writers share their id array. Above 256 entries, a map is a tree
+ * (`replica-tree.ts`) and builds its arrays on first access. So prefer the functions here. They cost O(log w) per entry
+ * for w writers, and skip the nodes that two versions share.
  */
 import { heapPart } from '../core/base/heap-size'
 import { memoByIdentity } from '../core/base/memo'
@@ -31,12 +31,12 @@ export interface ReplicaMap<Value> {
   readonly values: readonly Value[]
 }
 
-/** The map of many writers. */
+/** A map that stores its entries in a tree. */
 interface Large<Value> extends ReplicaMap<Value> {
   readonly [heapPart]: Branch<Value>
 }
 
-/** Up to how many entries a map is nothing but its two arrays. */
+/** A map with more entries than this uses a tree. */
 const fewMax = 256
 
 const nothing: ReplicaMap<never> = { ids: [], values: [] }
@@ -55,7 +55,7 @@ export function emptyReplicaMap<Value>(): ReplicaMap<Value> {
   return nothing
 }
 
-/** A class, since `heapSize` looks for the parts of those only. */
+/** A class, because `heapSize` reads `heapPart` only from class instances. */
 class LargeRecord<Value> {
   constructor(root: Branch<Value>) {
     const map = this as unknown as { [heapPart]: Branch<Value> }
@@ -65,7 +65,7 @@ class LargeRecord<Value> {
   }
 }
 
-/** Properties of each map itself, so that copies and JSON have them. */
+/** These getters are own properties, so that spreads and JSON include them. */
 const idsOfLarge = {
   enumerable: true,
   get(this: Large<unknown>) {
@@ -86,7 +86,7 @@ export function isLargeMap(input: unknown): input is ReplicaMap<unknown> {
   return input instanceof LargeRecord && heapPart in input
 }
 
-/** The tree of a map; that of a small one is a leaf. */
+/** A small map serves as its own leaf. */
 function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
   return (map as Large<Value>)[heapPart] ?? (map as Leaf<Value>)
 }
@@ -98,7 +98,7 @@ function mapOf<Value>(root: Node<Value>): ReplicaMap<Value> {
   return new LargeRecord(tree as Branch<Value>) as unknown as Large<Value>
 }
 
-/** The map of ids that ascend, and their values. O(w). */
+/** Creates a map from ids that are already sorted. O(w). */
 export function sortedReplicaMap<Value>(ids: readonly ReplicaId[], values: readonly Value[]): ReplicaMap<Value> {
   return ids.length === 0 ? nothing : ids.length <= fewMax ? { ids, values } : mapOf({ ids, values })
 }
@@ -112,13 +112,13 @@ export function mapOfOne<Value>(ids: readonly ReplicaId[], value: Value): Replic
   return { ids, values }
 }
 
-/** A copy, to which properties can be added. O(1). */
+/** Returns a shallow copy that the caller may add properties to. O(1). */
 export function copyReplicaMap<Value>(map: ReplicaMap<Value>): ReplicaMap<Value> {
   const root = (map as Large<Value>)[heapPart]
   return root === undefined ? { ids: map.ids, values: map.values } : mapOf(root)
 }
 
-/** How many entries a map has. O(1). */
+/** O(1). */
 export function countReplicas(map: ReplicaMap<unknown>): number {
   const root = (map as Large<unknown>)[heapPart]
   return root === undefined ? map.ids.length : root.size
@@ -132,10 +132,7 @@ export function eachReplica<Value>(map: ReplicaMap<Value>, visit: (value: Value,
   })
 }
 
-/**
- * Calls `test` with each entry, ascending, until it returns false. Returns whether it never did. A large map omits the
- * groups that `skips` names.
- */
+/** Returns true if every entry passes `test`, in ascending order. A large map omits the leaves that `skips` accepts. */
 export function everyReplica<Value>(
   map: ReplicaMap<Value>,
   test: (value: Value, id: ReplicaId) => boolean,
@@ -149,9 +146,8 @@ export function everyReplica<Value>(
 }
 
 /**
- * Calls `test` with each entry of `a` and what `b` has of that id, ascending, until it returns false. Entries that are
- * the same in both may be left out. Returns whether it never did. O(d log w) for versions with d differences, and for d
- * entries of `a`, else O(w).
+ * Returns true if every entry of `a` passes `test`, which also receives the value in `b`. It may skip identical values.
+ * O(d log w) if `a` has d entries or the maps are versions with d differences, otherwise O(w).
  */
 export function everyDifferentReplica<A, B>(
   a: ReplicaMap<A>,
@@ -164,7 +160,7 @@ export function everyDifferentReplica<A, B>(
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i] as ReplicaId
       const value = values[i] as A
-      // Mostly both have the same writers.
+      // Fast path: both maps usually have the same ids.
       const other = few?.ids[i] === id ? few.values[i] : getOf(b, id)
       if (value !== (other as unknown) && !test(value, other, id)) return false
     }
@@ -176,8 +172,8 @@ export function everyDifferentReplica<A, B>(
 }
 
 /**
- * The same entries of `a`, each replaced; those that become undefined are left out. Of entries that are the same in
- * both `change` must leave nothing.
+ * Maps the entries of `a` that differ from `b`, and omits undefined results. `change` must return undefined for
+ * identical values, because those may be skipped.
  */
 export function mapDifferentReplicas<A, B, Next>(
   a: ReplicaMap<A>,
@@ -260,7 +256,7 @@ export function joinReplicaMaps<Value>(
   return count === 1 ? joinOne(a, b, b.ids[0] as ReplicaId, join) : joinMany(a, b, join)
 }
 
-/** How many times smaller one of two maps is if its entries are looked up in the other. */
+/** If one map is this many times smaller than another, looking up its entries beats walking both. */
 export const muchSmaller = 8
 
 function joinMany<Value>(
@@ -271,7 +267,7 @@ function joinMany<Value>(
   const sizeA = countReplicas(a)
   const sizeB = countReplicas(b)
   const buildsOnB = sizeA * muchSmaller < sizeB
-  /** What the map that is built on lacks. */
+  /** The entries to write into the base map. */
   const ids: ReplicaId[] = []
   const values: Value[] = []
   let isB = sizeB >= sizeA
@@ -305,8 +301,8 @@ function joinOne<Value>(
 }
 
 /**
- * The map with the values of the ids of another one replaced; those that become undefined are left out. The same
- * reference when none changed. O(d log w) for d entries of the other.
+ * Updates the entries whose ids are in `others`, and removes those that become undefined. Returns the same map if
+ * nothing changes. O(d log w) for d entries in `others`.
  */
 export function changeReplicas<Value, Other>(
   map: ReplicaMap<Value>,
@@ -343,8 +339,8 @@ export function mapReplicas<Value, Next>(
 }
 
 /**
- * The same as a function, of a `change` that is pure: what two versions share is mapped once. O(log w) for a version
- * after one with a difference.
+ * Creates a `mapReplicas` that caches its result per tree node, so it costs O(log w) after one entry has changed.
+ * `change` must be pure.
  */
 export function mapReplicasOnce<Value, Next>(
   change: (value: Value, id: ReplicaId) => Next | undefined,
@@ -354,8 +350,8 @@ export function mapReplicasOnce<Value, Next>(
 }
 
 /**
- * A function that computes something from all values of a map, by a pure function of some of them and one of what came
- * of several parts. What two versions share is looked at once.
+ * Creates a fold over all values that caches its result per tree node. `of` folds a leaf, and `plus` combines partial
+ * results. Both must be pure.
  */
 export function foldReplicasOnce<Value, Sum>(
   of: (values: readonly Value[]) => Sum,
@@ -394,7 +390,7 @@ function mapLeaf<Value, Next>(
   change: (value: Value, id: ReplicaId) => Next | undefined,
 ): Leaf<Next> | null {
   const { length } = leaf.ids
-  /** Made when one is left out. */
+  /** Allocated when the first entry is omitted. */
   let ids: ReplicaId[] | undefined
   let values: Next[] | undefined
   for (let i = 0; i < length; i++) {

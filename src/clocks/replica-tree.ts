@@ -1,9 +1,9 @@
 /**
- * A persistent B+tree from replica ids to values: what a replica map is made of once its writers are many.
+ * The persistent B+tree behind a large replica map.
  *
- * To read or set one of w entries costs O(log w). Versions share all nodes but the changed path, so whatever compares
- * two of them skips what they share, and what was computed for a node is known in all versions that have it. A node may
- * hold few entries after others were left out, but never none. Left out: equal content in equal nodes; compare entries.
+ * Reading or setting one of w entries costs O(log w). Versions share all nodes outside the changed path, so comparisons
+ * skip those and per-node caches stay valid. Removals may leave a node nearly empty, but never empty. Equal content may
+ * have different shapes.
  */
 import { findReplica, type ReplicaId } from './replica-id'
 
@@ -24,7 +24,7 @@ export interface Branch<Value> {
 
 export type Node<Value> = Leaf<Value> | Branch<Value>
 
-/** How many entries or kids a node has at most. */
+/** The maximum number of entries or children of a node. */
 const nodeMax = 32
 
 class BranchRecord<Value> implements Branch<Value> {
@@ -36,7 +36,7 @@ class BranchRecord<Value> implements Branch<Value> {
   ) {}
 }
 
-/** How many entries a node holds. */
+/** Returns the number of entries in a subtree. */
 export function sizeOfNode(node: Node<unknown>): number {
   return node.kids === undefined ? node.ids.length : node.size
 }
@@ -68,13 +68,13 @@ export function firstIn(node: Node<unknown>, id: ReplicaId): ReplicaId | undefin
   return firstIn(node.kids[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
 }
 
-/** Which kid has `id`, if any has. */
+/** Returns the index of the only child that can contain `id`. */
 function kidOf({ starts }: Branch<unknown>, id: ReplicaId): number {
   const at = findReplica(starts, id)
   return at >= 0 ? at : Math.max(0, ~at - 1)
 }
 
-/** The tree of sorted entries, at least one. O(w). */
+/** Builds a tree from at least one sorted entry. O(w). */
 export function treeOfEntries<Value>(entries: Leaf<Value>): Node<Value> {
   return rootOf(leavesOf(entries))
 }
@@ -85,7 +85,7 @@ function rootOf<Value>(level: readonly Node<Value>[]): Node<Value> {
   return nodes[0] as Node<Value>
 }
 
-/** The entries in one leaf, or in several that are equally full. */
+/** Distributes entries evenly over leaves. */
 function leavesOf<Value>(entries: Leaf<Value>): Leaf<Value>[] {
   return cut(entries.ids.length, (from, to) => partOf(entries, from, to))
 }
@@ -100,7 +100,7 @@ function branchOf<Value>(starts: readonly ReplicaId[], kids: readonly Node<Value
   return new BranchRecord(heightOf(kids[0] as Node<Value>) + 1, size, starts, kids)
 }
 
-/** Makes nodes of so many items, with room to grow where there are several. */
+/** Splits `length` items into nodes. If several are needed, each is about three quarters full. */
 function cut<Made>(length: number, make: (from: number, to: number) => Made): Made[] {
   const count = length <= nodeMax ? Math.min(length, 1) : Math.ceil(length / (nodeMax * 0.75))
   return Array.from({ length: count }, (_, i) =>
@@ -108,7 +108,7 @@ function cut<Made>(length: number, make: (from: number, to: number) => Made): Ma
   )
 }
 
-/** The tree with another value of an id that it has. O(log w). */
+/** Replaces the value of an id that is already in the tree. O(log w). */
 export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value): Node<Value> {
   if (node.kids === undefined) {
     const values = node.values.slice()
@@ -122,16 +122,16 @@ export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value)
   return new BranchRecord(height, size, starts, kids)
 }
 
-/** What is to be set, ascending by id; undefined leaves an id out. */
+/** New values, ascending by id. Undefined removes an entry. */
 export type Changes<Value> = Leaf<Value | undefined>
 
-/** The tree with entries changed; null if nothing is left. O(d log w) for d of them, and at most O(w + d). */
+/** Applies d changes in O(d log w), and at most O(w + d). Returns null if the tree becomes empty. */
 export function changeIn<Value>(root: Node<Value>, changes: Changes<Value>): Node<Value> | null {
   const nodes = changed(root, changes)
   return nodes.length === 0 ? null : rootOf(nodes)
 }
 
-/** The nodes, of the same height, that replace one after some changes, of which there is at least one. */
+/** Applies at least one change to a node, and returns its replacements, which have the same height. */
 function changed<Value>(node: Node<Value>, changes: Changes<Value>): readonly Node<Value>[] {
   if (node.kids === undefined) {
     const ids: ReplicaId[] = []
@@ -167,7 +167,7 @@ function partOf<Value>({ ids, values }: Leaf<Value>, from: number, to: number): 
   return { ids: ids.slice(from, to), values: values.slice(from, to) }
 }
 
-/** Visits the entries of two lists, ascending, until the visitor returns false. Returns whether it never did. */
+/** Pairs the entries of two leaves by id, in ascending order. Stops and returns false when `visit` does. */
 function everyPair<A, B>(
   a: Leaf<A>,
   b: Leaf<B>,
@@ -190,10 +190,7 @@ export function everyLeaf<Value>(node: Node<Value>, visit: (leaf: Leaf<Value>) =
   return node.kids === undefined ? visit(node) : node.kids.every(kid => everyLeaf(kid, visit))
 }
 
-/**
- * The node with each leaf replaced; `map` gives the same reference for one that it leaves as it is, and null for one
- * that it empties. Null if nothing is left.
- */
+/** Maps each leaf, and returns null if none remains. `map` returns the same leaf to keep it, or null to remove it. */
 export function mapLeaves<Value, Next>(
   node: Node<Value>,
   map: (leaf: Leaf<Value>) => Leaf<Next> | null,
@@ -222,19 +219,18 @@ function mapKids<Value, Next>(
       )
 }
 
-/** What is called with an entry that two trees do not share; undefined stands for none. Returns whether to go on. */
+/** Receives the two values of an id, with undefined for a missing one. Returns false to stop. */
 export type PairVisitor<A, B> = (id: ReplicaId, a: A | undefined, b: B | undefined) => boolean
 
 /**
- * Visits the entries in which two trees may differ, ascending, until the visitor returns false. Returns whether it
- * never did.
+ * Visits the entries that differ, in ascending order. Stops and returns false when `visit` does.
  *
- * O(d log w) for versions that share structure and differ in d entries, else O(w).
+ * O(d log w) for versions that share structure and differ in d entries, otherwise O(w).
  */
 export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor<A, B>): boolean {
   let left: readonly Node<A>[] = [a]
   let right: readonly Node<B>[] = [b]
-  // From the top down, nodes that both have are left out.
+  // Descend level by level, and drop the nodes that both trees share.
   for (let height = Math.max(heightOf(a), heightOf(b)); height > 0; height--) {
     const [ours, theirs] = [opened(left, height), opened(right, height)]
     const [inA, inB] = [new Set<unknown>(ours), new Set<unknown>(theirs)]
@@ -254,7 +250,7 @@ function opened<Value>(nodes: readonly Node<Value>[], height: number): readonly 
   return all
 }
 
-/** All entries of some nodes. O(w). */
+/** Flattens nodes into one leaf. O(w). */
 export function entriesOf<Value>(nodes: readonly Node<Value>[]): Leaf<Value> {
   const [only] = nodes
   if (nodes.length === 1 && only?.kids === undefined) return only as Leaf<Value>

@@ -1,9 +1,8 @@
 /**
- * Vector clocks: timestamps of events that tell which happened before which, and which were concurrent.
+ * Vector clocks are timestamps that show if one event happened before another, or concurrently.
  *
- * The shape is that of a version vector, the use is not: a vector clock marks one event, a version vector sums up which
- * dots a state has seen. Left out: replicas that come and go by the thousand, which make every timestamp grow; see
- * `interval-tree-clock.ts`.
+ * They have the shape of a version vector, but mark one event instead of summarizing a state. Every replica that ever
+ * took part adds an entry. For thousands of short-lived replicas, see `interval-tree-clock.ts`.
  *
  * Source: Fidge, "Timestamps in Message-Passing Systems That Preserve the Partial Ordering" (ACSC 1988), and Mattern,
  * "Virtual Time and Global States of Distributed Systems" (1989).

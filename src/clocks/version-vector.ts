@@ -1,8 +1,8 @@
 /**
- * A version vector: for each replica the highest counter up to which *all* its dots were seen. A lattice under max.
+ * Version vectors: for each of w replicas, the counter up to which all its writes (dots) were seen.
  *
- * It says less than a causal context, which also knows dots beyond a gap, and is what is exchanged to ask "what do I
- * lack?". To timestamp single events, see `vector-clock.ts`.
+ * Peers exchange them to find missing changes, like state vectors in Yjs. They merge by maximum. Unlike a causal
+ * context, a vector ignores writes after a gap. To timestamp single events, see `vector-clock.ts`.
  */
 import { invariant, show, showKind } from '../core/base/error'
 import { isCounter } from './dot'

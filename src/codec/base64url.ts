@@ -1,19 +1,18 @@
 /**
- * Bytes as text that fits cookies, headers and links: base64url without padding (RFC 4648, section 5).
+ * Base64url without padding (RFC 4648, section 5), which is safe in cookies, headers and links.
  *
- * One text for each sequence of bytes: what has other bits in its last character is no such text. Platforms have this
- * under several names, none of them everywhere.
+ * Decoding rejects stray bits in the last character, so each byte sequence has exactly one text. No built-in function
+ * for this exists on all platforms.
  */
 
 const ascii = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
-/** The text of bytes. */
 export function toBase64Url(bytes: Uint8Array): string {
   const text = new Uint8Array(Math.ceil((bytes.length * 4) / 3))
   let at = 0
   for (let i = 0; i < bytes.length; i += 3) {
-    // What is behind the end counts as 0.
+    // Bytes past the end read as undefined, which the bit operators treat as 0.
     const bits = ((bytes[i] as number) << 16) | ((bytes[i + 1] as number) << 8) | (bytes[i + 2] as number)
     for (let shift = 18; shift >= 0 && at < text.length; shift -= 6)
       text[at++] = letters.charCodeAt((bits >> shift) & 63)
@@ -21,7 +20,7 @@ export function toBase64Url(bytes: Uint8Array): string {
   return ascii.decode(text)
 }
 
-/** The bytes of a text; undefined when it is the text of none. */
+/** Returns undefined if the text is not canonical base64url. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4))
   let [bits, held, at] = [0, 0, 0]
@@ -34,7 +33,7 @@ export function fromBase64Url(text: string): Uint8Array | undefined {
     held -= 8
     bytes[at++] = bits >> held
   }
-  // What is left is less than a character, and zero.
+  // The remaining bits must be zero, and fewer than one character.
   const isWhole = held < 6 && (bits & ((1 << held) - 1)) === 0
   return isWhole ? bytes : undefined
 }

@@ -1,17 +1,15 @@
-/**
- * What the writer and the reader of canonical bytes agree on: tags, bounds and the two small codes.
- */
+/** Constants and helpers that the byte writer and the byte reader share. */
 import { sharedPrefixMax } from './format'
 
-/** The head that stands for a store without entries: a stamp told in a way that does not exist. */
+/** The header byte of an empty dot store. No entry has it, because its stamp mode, 3, is unused. */
 export const noDots = 0x18
-/** Another head that no dot has: a store with row marks follows. */
+/** Another unused header byte. It announces a dot store with row marks (`types/row-marks.ts`). */
 export const extended = 0x19
-/** The tag of a value that is not there. */
+/** The tag of an absent optional value. */
 export const noValue = 11
-/** From how many bytes on a part is packed. */
+/** Columns and text of at least this many bytes are compressed. */
 export const packMin = 64
-/** Where the integers of two bytes, of three bytes, and of a varint begin. */
+/** The smallest integers that are written in two bytes, in three bytes, and as a varint. */
 export const shortMin = 112
 export const mediumMin = shortMin + 0x10000
 export const longMin = mediumMin + 0x1000000
@@ -26,7 +24,7 @@ export function unzigzag(n: number): number {
   return n % 2 === 0 ? n / 2 : -(n + 1) / 2
 }
 
-/** How many units two texts share from the start, at most 127, never cutting a surrogate pair. */
+/** Returns the length of the common prefix, up to 127 code units. It never splits a surrogate pair. */
 export function sharedPrefix(a: string, b: string): number {
   const most = Math.min(a.length, b.length, sharedPrefixMax)
   let shared = 0

@@ -1,10 +1,9 @@
 /**
- * Reads canonical bytes, trusting nothing: every length is checked against what is left before anything is allocated,
- * only the shortest forms are accepted, and every fault is one `DecodeError` with its offset.
+ * Decodes untrusted bytes in the format of `byte-writer.ts`. It checks each length before allocating, accepts only the
+ * shortest forms, and reports every fault as a `DecodeError` with its offset.
  *
- * The format is described in `byte-writer.ts`. Memory stays below 128 times the input, no list being longer than the
- * bytes that are left, and a key unfolding to at most 127 shared units; packed parts may unfold to more, all together
- * to `sizeMax`.
+ * Memory stays below 128 times the input: no list is longer than the remaining bytes, and a key repeats at most 127
+ * code units of the previous one. Compressed parts may expand further, up to `sizeMax` in total.
  */
 
 import {
@@ -30,25 +29,24 @@ import { numberSize, type PartSource, readNumbers, readText } from './packed-rea
 import { valueDepthMax } from './value'
 import { type ValueReader, valueReader } from './value-reader'
 
-/** A reader of bytes. */
 export interface ByteReader extends Reader, Ahead {
   offset(): number
   takeBytes<Mark = true>(from: number, forDates?: Mark): boolean | Mark
-  /** Text of so many bytes. */
+  /** Reads `size` bytes as text. */
   utf8(size: number): string
   /** Returns the replica ids read so far, in order of first use. */
   ids(): readonly ReplicaId[]
-  /** Lets the next dot be read as the difference from this one. */
+  /** Sets the dot that the next dot is relative to. */
   at(id: ReplicaId, counter: number): void
-  /** Says which dots the state to be read has seen, and whether it may name removals of these. */
+  /** Sets the `seen` and `names` of the `Delta` being decoded. The dots in its state are checked against them. */
   expect(seen: CausalContext, names: boolean): void
 }
 
 const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /**
- * From how many writers on what was seen is looked up by a hash, if so many bytes follow for each: to make it takes a
- * look at all of them.
+ * With this many writers, `seen` is indexed in a Map. That visits every writer, so it only pays if the rest of the
+ * message has a few bytes for each.
  */
 const manyWriters = 256
 const bytesPerWriter = 4
@@ -61,7 +59,7 @@ function hashed(context: CausalContext): ReadonlyMap<ReplicaId, Runs> {
 
 type Fail = (code: DecodeCode, expected: string, got: unknown) => never
 
-/** Makes a reader of `bytes` from offset `start` to offset `end`, in which some ids are known. */
+/** Creates a reader of `bytes[start, end)`. `known` has the replica ids from earlier messages of a stream. */
 export function byteReader(
   bytes: Uint8Array,
   start: number,
@@ -78,14 +76,13 @@ const nothing = /* @__PURE__ */ new Uint8Array(0)
 const noLimits: MemoryLimits = {}
 const noIds: readonly ReplicaId[] = []
 
-/** A reader that can be used again. */
 export interface ReusableReader extends ByteReader {
-  /** Goes on with other bytes. Without arguments it lets go of all. */
+  /** Resets the reader to new input. Without arguments, it releases the previous input. */
   begin(bytes?: Uint8Array, start?: number, end?: number, limits?: MemoryLimits, known?: readonly ReplicaId[]): void
 }
 
 /**
- * A reader of nothing, until it begins. `failAs` reports the faults of an unpacked part, which has no offset in the
+ * Creates a reader without input. `failAs` reports the faults of a decompressed part, which has no offset in the
  * message.
  */
 function emptyReader(failAs?: Fail): ReusableReader & PartSource {
@@ -102,13 +99,13 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   let lastDrift = 0
   let lastStamp = 0
   let seen = emptyContext()
-  /** The same of many writers, each of whom is asked for. */
+  /** An index of `seen`, see `manyWriters`. */
   let seenOfMany: ReadonlyMap<ReplicaId, Runs> | undefined
   let names = false
   let ahead: CollectedDots
-  /** How many bytes the packed parts may still unfold to. */
+  /** The remaining budget for decompressed bytes. */
   let room = 0
-  // Made when it is needed: most messages hold no values.
+  // Created on first use, because most messages hold no values.
   let values: ValueReader | undefined
 
   function seenOf(id: ReplicaId): Runs {
@@ -179,7 +176,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function date(time: number): Date {
-    // It takes about as much memory as empty bytes, and needs a mark too.
+    // A date takes about as much memory as an empty `Uint8Array`, and also needs a format marker.
     copied(0)
     hasDate = true
     const read = frozenDate(time)
@@ -217,10 +214,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
 
   function items<Item>(read: (index: number) => Item): Item[] {
     const length = uint()
-    // Every item takes a byte at least, so nothing longer can be meant.
+    // Every item takes at least one byte.
     if (length > end - at) fail('truncated', `${length} more items`, `${end - at} bytes`)
     limits.memory?.take(16 * length)
-    // A list that grows has room for many.
+    // `push` would allocate spare capacity.
     if (length === 1) return [read(0)]
     const list: Item[] = []
     for (let i = 0; i < length; i++) list.push(read(i))
@@ -250,8 +247,8 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   /**
-   * Takes in the next dot: how far its counter is from the one before, whether its writer's id follows, whether it is
-   * gone.
+   * Advances to the next dot. `jump` is the zigzag difference of the counters, and `moved` means that a replica id
+   * follows.
    */
   function dotAt(jump: number, moved: boolean, gone: boolean): void {
     const before = dotRead.id
@@ -268,7 +265,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     if (gone) ahead = collectDot(ahead, of, counter)
   }
 
-  /** The stamp of the dot read last, told in one of three ways, of which only the first that fits is accepted. */
+  /** Reads the stamp of the current dot in one of three modes. Only the lowest mode that fits is canonical. */
   function toldStamp(told: number): number {
     const sameDrift = dotRead.counter + lastDrift
     if (told === 0) return checkedStamp(sameDrift)
@@ -279,7 +276,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[] {
-    // Made with its first entry: most stores hold one, and an array that grows from nothing has room for many.
+    // Allocated with its first entry. Most dot stores have only one, and `push` would allocate spare capacity.
     let entries: Entry[] | undefined
     for (let more = true; more; ) {
       const head = byte()
@@ -403,7 +400,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   return reader
 }
 
-// One reader for many messages: to make a reader takes longer than to read a small message.
+// Creating a reader takes longer than reading a small message, so one is reused.
 
 /** Calls `use` with a reader of bytes, which is valid until it returns. */
 export type ReaderLender = <Made>(
@@ -415,19 +412,18 @@ export type ReaderLender = <Made>(
   use: (reader: ByteReader) => Made,
 ) => Made
 
-/** Lends the same reader again and again. */
 export function readerLender(): ReaderLender {
   const lent = emptyReader()
   let isFree = true
   return (bytes, start, end, limits, known, use) => {
-    // What is read may hold a message of its own.
+    // A message may contain another message, which needs its own reader.
     if (!isFree) return use(byteReader(bytes, start, end, limits, known))
     isFree = false
     try {
       lent.begin(bytes, start, end, limits, known)
       return use(lent)
     } finally {
-      // Its bytes must not stay in memory.
+      // Release the input for garbage collection.
       lent.begin()
       isFree = true
     }

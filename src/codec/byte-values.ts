@@ -1,18 +1,17 @@
 /**
- * Bytes among plain values: a `Uint8Array`, copied where it enters, and its form in JSON.
+ * Helpers for `Uint8Array` values, which are copied when they enter a replica.
  *
- * Typed arrays cannot be frozen. A view hands out the array of the state, which is only to be read.
+ * Typed arrays cannot be frozen. A view returns the state's own array, so callers must not modify it.
  */
 import { toBase64Url } from './base64url'
 
-/** Whether a value is a `Uint8Array`. A `Buffer` is one, and so is one of another realm. */
+/** Unlike `instanceof`, this also accepts a `Uint8Array` or `Buffer` of another realm. */
 export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 }
 
 /**
- * A plain `Uint8Array` on memory of its own, which `JSON.stringify` writes as text. Where there are no bytes it is
- * always the same.
+ * Copies bytes into a plain `Uint8Array` that `JSON.stringify` writes as base64url. All empty copies are one object.
  */
 export function copyBytes(of: Uint8Array): Uint8Array {
   return of.length === 0 ? noBytes : withJson(new Uint8Array(of))
@@ -20,7 +19,6 @@ export function copyBytes(of: Uint8Array): Uint8Array {
 
 const withJson = (of: Uint8Array): Uint8Array => Object.defineProperty(of, 'toJSON', asJson)
 
-/** Whether two arrays hold the same bytes. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   let at = a.length === b.length ? 0 : -1
   while (at >= 0 && at < a.length && a[at] === b[at]) at++
@@ -39,8 +37,7 @@ export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
 }
 
 /**
- * Returns a part of some bytes, to be read only. A view would give a small array memory of its own, which costs more
- * than a copy.
+ * Returns a read-only range of bytes. For a small array, `subarray` allocates a buffer, which costs more than a copy.
  */
 export function partOfBytes(bytes: Uint8Array, start: number, end?: number): Uint8Array {
   return bytes.length > 64 ? bytes.subarray(start, end) : bytes.slice(start, end)
@@ -51,15 +48,14 @@ export interface JsonBytes {
   readonly $bytes: string
 }
 
-/** The bytes as base64url in a record of their own. */
 export function jsonOfBytes(of: Uint8Array): JsonBytes {
   return { $bytes: toBase64Url(of) }
 }
 
-/** The JSON of values from outside. Bytes have one form in it, whoever made them. */
+/** Like `JSON.stringify`, but writes every `Uint8Array` and `Buffer` as `{ $bytes }`. */
 export function jsonText(value: unknown): string | undefined {
   return JSON.stringify(value, function (this: Readonly<Record<string, unknown>>, key, part: unknown) {
-    // A `Buffer` has become something else by now.
+    // `part` is the result of `toJSON`, which has already converted a `Buffer`.
     const whole = this[key]
     return isBytes(whole) ? jsonOfBytes(whole) : part
   })
@@ -71,5 +67,5 @@ const asJson: PropertyDescriptor & ThisType<Uint8Array> = {
   },
 }
 
-/** Each takes some 250 bytes of memory, and two in a message. */
+/** Shared, because an empty array takes two bytes in a message but about 250 in memory. */
 const noBytes = /* @__PURE__ */ withJson(new Uint8Array(0))

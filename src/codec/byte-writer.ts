@@ -1,21 +1,23 @@
 /**
- * Writes canonical bytes: one growing buffer, varints, replica ids by first use, dots as differences, keys front-coded.
+ * Encodes states as canonical bytes. A dot is the id of a write: a replica id and a counter.
  *
- * Format, in the order of the methods (a varint is little-endian base 128, shortest form only):
- * - uint: varint. stamp: zigzag varint of how far (stamp - counter) moved since the stamp before.
- * - id: varint, 0 for a new id, which follows as text, else 1 + its index in order of first use.
- * - dot: varint of 4 × zigzag(counter - the counter written last) + 2 if the writer changed + 1 if gone; then the id.
- * - dots: the byte 0x18 for none; else for each entry a head and what the entry holds. The head's bits, lowest first:
- *   gone; the writer changed; another entry follows; two for the stamp (0 none, or as far from the counter as the stamp
- *   before, 1 the stamp before, 2 it follows); two for the low bits of zigzag(counter - the counter written last); the
- *   rest of it follows as varint. Then the id if the writer changed, then the stamp.
- * - key: text: the byte 16 + 16 × shared prefix length + length of the rest, while these stay below 15 and 16, else 1
- *   and both as varints; then the rest. Others: 0, then value.
- * - numbers: varint of 2 × their count + 1 if packed; then they as varints, packed from 64 bytes on: see `pack.ts`,
- *   behind the varint of the packed length. text: varint of 2 × the length in bytes + 1 if it is ill-formed; then
- *   UTF-8, or a varint a unit, packed in the same way.
- * - value: one tag byte, see `value-writer.ts`. list: varint count, then the items. text: varint length in bytes,
- *   UTF-8.
+ * The format, by method. A varint is little-endian base 128 in its shortest form.
+ * - uint: a varint.
+ * - stamp: a zigzag varint of the change in drift (stamp - counter) since the previous stamp.
+ * - id: a varint. 0 announces a new id, which follows as length and UTF-8. Otherwise 1 + its index by first use.
+ * - dot: a varint of 4 × jump + 2 if the replica differs + 1 for a tombstone, then the id if it differs. The jump is
+ *   zigzag(counter - previous counter).
+ * - dots: 0x18 if there are none. Each entry has a header byte. Its bits, lowest first: tombstone; the replica differs;
+ *   another entry follows; two for the stamp mode (0 no stamp or same drift, 1 same stamp, 2 explicit); two for the low
+ *   bits of the jump; the rest of the jump follows as a varint. Then come the id, the stamp and the payload.
+ * - key: a string is the byte 16 + 16 × prefix + length, then its suffix. The prefix is shared with the previous key.
+ *   If it exceeds 14 or the length exceeds 15, the byte is 1 and both follow as varints. Other keys are 0 and a value.
+ * - numbers: a varint of 2 × count + 1 if compressed, then varints. From 64 bytes on, these are compressed (`pack.ts`)
+ *   and preceded by the compressed length.
+ * - text: a varint of 2 × byte length + 1 if it has lone surrogates, then UTF-8 or one varint per code unit. It is
+ *   compressed like numbers.
+ * - value: starts with a tag byte, see `value-writer.ts`.
+ * - list: a varint count, then the items.
  */
 
 import { type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
@@ -36,29 +38,31 @@ import {
   writeValue,
 } from './value-writer'
 
-/** A writer of bytes; `done` gives what was written. */
 export interface ByteWriter extends Writer, Ahead {
-  /** The bytes so far, as a view into the buffer: copy them to keep them while writing on. */
+  /** Returns the output. It may be a view into the buffer, so copy it before writing more. */
   done(): Uint8Array
-  /** The bytes so far, as a copy. */
+  /** Returns a copy of the output. */
   copy(): Uint8Array
-  /** The buffer, to be used again. */
+  /** Returns the underlying buffer for reuse. */
   buffer(): Uint8Array
   offset(): number
   markBytes(from: number, mark: readonly number[], dateMark?: readonly number[]): void
-  /** Returns the format version for the envelope: 2 if a value without a mark holds bytes, and 3 with dates. */
+  /**
+   * Returns the envelope's format version: 1, or 2 with a `Uint8Array` that `markBytes` has not covered, or 3 with
+   * dates.
+   */
   version(): number
-  /** Text without its length. */
+  /** Writes text without its length. */
   utf8(text: string): void
   /** Returns the replica ids written so far, in order of first use. */
   ids(): readonly ReplicaId[]
-  /** Lets the next dot be told as the difference from this one. */
+  /** Sets the dot that the next dot is relative to. */
   at(id: ReplicaId, counter: number): void
 }
 
 /**
- * Makes a writer. A stream goes on with the ids that were named before, and reuses a buffer whose first `kept` bytes
- * stay.
+ * Creates a writer. A stream passes the ids of its earlier messages, and a buffer to reuse after its first `kept`
+ * bytes.
  */
 export function byteWriter(
   known: readonly ReplicaId[] = noIds,
@@ -69,31 +73,31 @@ export function byteWriter(
   return new WriterRecord(known, buffer ?? new Uint8Array(64), isQuick, kept) as unknown as ByteWriter
 }
 
-/** Makes a writer that packs quickly. */
+/** Creates a writer that compresses for speed instead of size. */
 export function quickWriter(): ByteWriter {
   return byteWriter(noIds, undefined, 0, true)
 }
 
 const noIds: readonly ReplicaId[] = []
-/** So few bytes are copied faster by hand than by `slice`. */
+/** Up to this length, a loop copies faster than `slice`. */
 const shortMax = 32
-/** More bytes are not copied to be handed out. */
+/** `done` returns longer output as a view instead of a copy. */
 const longMin = 65_536
 
-/** A writer's own fields; its functions are shared, since one is made for every message. */
+/** The state of a writer. Its methods are on a prototype, because every message creates a writer. */
 interface Fields extends ByteOutput {
   lastId: ReplicaId | undefined
   lastCounter: number
   lastDrift: number
   lastStamp: number
   removed: CollectedDots
-  /** The ids named so far, by first use; those of a stream are copied when one is added. */
+  /** The ids written so far, by first use. A stream's list is copied before the first addition. */
   known: readonly ReplicaId[]
   isOwn: boolean
   readonly isQuick: boolean | undefined
 }
 
-/** From how many ids on they are looked up by a map. */
+/** From this many ids on, a Map replaces the linear search. */
 const placesMin = 12
 
 /** A stream's id lists share one map, so an entry may belong to another branch of the stream. */
@@ -119,7 +123,7 @@ function writeId(of: Fields, id: ReplicaId): void {
   writeUtf8(of, id)
 }
 
-/** A short part as it is, a longer one packed, behind its length. */
+/** Writes a short part unchanged. A long part is compressed and preceded by its length. */
 function packed(of: Fields, part: Uint8Array, packer: Packer): void {
   const out = part.length < packMin ? part : packer.pack(part, of.isQuick)
   if (part.length >= packMin) uint(of, out.length)
@@ -133,7 +137,7 @@ function writeStamp(to: Fields, of: number): void {
   to.lastStamp = of
 }
 
-/** The head of an entry of a dot store, with its stamp, -1 where none is kept. */
+/** Writes the header of a dot store entry. `stamp` is -1 if the entry has none. */
 function writeHead(to: Fields, of: ReplicaId, counter: number, isGone: boolean, stamp: number, isLast: boolean): void {
   const moved = of !== to.lastId
   const jump = zigzag(counter - to.lastCounter)
@@ -198,7 +202,7 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     if (part !== this) packed(this, part.done(), packer)
   },
   text(text, packer) {
-    // Halves of surrogate pairs have no UTF-8: then all units are written as they are.
+    // UTF-8 cannot hold lone surrogates, so such text is written as code units.
     const isWell = text.length === 1 ? (text.charCodeAt(0) & 0xf800) !== 0xd800 : isWellFormed(text)
     if (isWell && 3 * text.length < packMin) {
       uint(this, 2 * utf8Length(text))
@@ -275,7 +279,7 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     return contextOfDots(this.removed)
   },
   done() {
-    // A view would give a small array, which engines keep with other objects, memory of its own.
+    // Engines store small typed arrays inline, and `subarray` would force a separate allocation.
     return this.length > longMin ? this.bytes.subarray(0, this.length) : this.copy()
   },
 }

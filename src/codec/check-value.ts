@@ -1,10 +1,9 @@
 /**
- * Checks and copies a plain value once, where it enters a replica.
+ * Validates and copies a plain value when it enters a replica.
  *
- * Records come out with sorted keys and frozen, so that equal values are written as equal bytes and nobody who kept the
- * original can change a replica's state behind its back. See `byte-values.ts` and `date-values.ts` for those two.
- * `undefined`, `bigint` and other class instances are rejected, since JSON cannot tell them apart. A rejected value
- * is searched a second time for the error message, so that checking a valid one keeps no path.
+ * Objects get sorted keys, so that equal values encode to equal bytes. The copy is frozen, so the caller cannot mutate
+ * a replica's state. `undefined`, `bigint` and class instances other than bytes and dates are rejected, since JSON
+ * cannot represent them. Only a rejected value is searched again for its path, which keeps valid values cheap.
  */
 
 import { isWellFormed } from '../clocks/replica-id'
@@ -32,9 +31,7 @@ export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
   return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
 }
 
-/**
- * The value as a whole, which is searched when a part is refused, and how many arrays and records it may still have.
- */
+/** The root value, for the error message, and the remaining budget of arrays and objects. */
 interface Whole {
   readonly value: unknown
   readonly depthMax: number
@@ -59,7 +56,7 @@ function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
 
 const isValidDate = (value: unknown): value is Date => isDate(value) && Number.isFinite(+value)
 
-/** What to use in place of what JSON cannot hold, by kind; `a Map` and the like are instances of classes. */
+/** The advice for each kind of value that cannot be stored, keyed as in `kindOf`. */
 const instead: Readonly<Record<string, string>> = {
   undefined: 'Leave the field out or use null',
   'a hole of a sparse array': 'Use null',
@@ -121,6 +118,6 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
   }
 
   search(whole)
-  // Only a getter that answers differently each time comes here.
+  // Only a getter that returns different values gets here.
   return refuse('a value that changes while it is read', whole)
 }

@@ -1,7 +1,7 @@
 /**
- * Hashes of bytes: a checksum for envelopes and the links of change chains.
+ * Checksums of bytes, and big-endian 32-bit integers.
  *
- * They find corruption and accidents, not attacks; authenticate connections or sign messages against those.
+ * A checksum detects corruption, not attacks. Against those, authenticate connections or sign messages.
  */
 import { mix } from '../core/collections/key'
 
@@ -16,16 +16,14 @@ export function checksum(bytes: Uint8Array, start: number, end: number, seed: nu
   return mix(hash) >>> 0
 }
 
-// 32-bit numbers in bytes, the large end first, as frames and checksums have them.
-//
-// By hand, since making a view of an array takes longer than all the rest of a small message.
+// These avoid `DataView`, because creating one takes longer than the rest of a small message.
 
-/** Writes a number in place. */
+/** Writes a big-endian 32-bit integer. */
 export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   for (let i = 0; i < 4; i++) bytes[at + i] = value >> (24 - 8 * i)
 }
 
-/** Reads a number from its place. */
+/** Reads a big-endian 32-bit integer. */
 export function uint32At(bytes: Uint8Array, at: number): number {
   let value = 0
   for (let i = 0; i < 4; i++) value = value * 256 + (bytes[at + i] as number)

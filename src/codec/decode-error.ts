@@ -1,6 +1,4 @@
-/**
- * The one error that every decoder answers with: what was expected, what came, and where.
- */
+/** The error that every decoder throws. */
 import { show } from '../core/base/error'
 
 /**

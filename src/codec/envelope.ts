@@ -1,19 +1,19 @@
 /**
- * The frame around every message: magic byte, format version, type fingerprint, checksum.
+ * The header of every message: magic byte, format version, type fingerprint and checksum.
  *
- * The checksum finds corruption, not attacks. Nothing inside is looked at before the frame is right.
+ * The checksum detects corruption, not attacks. The body is read only after the header has been validated.
  */
 import { type ByteReader, readerLender } from './byte-reader'
 import { checksum, putUint32, uint32At } from './checksum'
 import { DecodeError } from './decode-error'
 import { type Limits, sizeMaxDefault } from './format'
 
-/** The letter M. */
+/** "M" in ASCII. */
 const magic = 0x4d
 /** Magic, version, 4 bytes of fingerprint, 4 bytes of checksum. */
 const headerSize = 10
 
-/** Puts a body into its frame. The version is 2 for bytes without a mark, and 3 for dates: see `ByteWriter.version`. */
+/** Prepends the header to a body. `version` comes from `ByteWriter.version`. */
 export function seal(body: Uint8Array, fingerprint: number, version = 1): Uint8Array {
   const bytes = new Uint8Array(headerSize + body.length)
   bytes[0] = magic
@@ -25,8 +25,8 @@ export function seal(body: Uint8Array, fingerprint: number, version = 1): Uint8A
 }
 
 /**
- * Checks the frame, reads the body with `read`, and refuses what is left over. `readOther` may accept another type.
- * Throws `DecodeError`.
+ * Validates the header, reads the body and rejects trailing bytes. `readOther` may accept another type. Throws
+ * `DecodeError`.
  */
 export function unseal<Body>(
   bytes: Uint8Array,
@@ -43,7 +43,7 @@ export function unseal<Body>(
   const version = bytes[1] as number
   if (version < 1 || version > 3) throw new DecodeError('version', 1, 'version 1 to 3', version)
   const came = uint32At(bytes, 2)
-  // Of another type is only what is whole: a damaged fingerprint is damage.
+  // The checksum comes first, so that a corrupt fingerprint is not reported as another type.
   const [sum, told] = [checksum(bytes, headerSize, bytes.length, came), uint32At(bytes, 6)]
   if (told !== sum) throw new DecodeError('checksum', 6, `the checksum ${sum}`, told)
   const readBody = came === fingerprint ? read : readOther?.(came)
@@ -59,7 +59,7 @@ export function unseal<Body>(
   })
 }
 
-/** Whether the checksum of sealed bytes is right. The body is not read. */
+/** Returns true if a message has a valid checksum. Does not decode the body. */
 export function isWhole(bytes: Uint8Array): boolean {
   if (bytes.length < headerSize || bytes[0] !== magic) return false
   return uint32At(bytes, 6) === checksum(bytes, headerSize, bytes.length, uint32At(bytes, 2))

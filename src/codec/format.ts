@@ -154,9 +154,9 @@ export interface Reader {
   refuse(expected: string, got: unknown, code?: DecodeCode): never
 }
 
-/** A reader or writer of whole messages, which also learns which dots are gone. */
+/** A reader or writer that collects the dots of tombstones, for `Delta.ahead`. */
 export interface Ahead {
-  /** The gone dots that were read or written so far. */
+  /** Returns the dots of the tombstones read or written so far. */
   ahead(): CausalContext
 }
 
@@ -188,7 +188,7 @@ export interface Limits {
   readonly schemas?: (() => object) | undefined
 }
 
-/** Limits, and what counts the memory that is taken: a node does so for bytes of peers. */
+/** Limits with a memory budget, which a node uses for input from peers. */
 export interface MemoryLimits extends Limits {
   readonly memory?: Memory
 }
@@ -203,5 +203,7 @@ export interface Memory {
 }
 
 export const sizeMaxDefault = 64 * 1024 * 1024
-/** How many UTF-16 code units a key may share with the one before it: bounds what a short message can unfold to. */
+/**
+ * The longest prefix, in code units, that a key may share with the previous one. It bounds how far input can expand.
+ */
 export const sharedPrefixMax = 127

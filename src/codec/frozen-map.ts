@@ -1,13 +1,11 @@
-/**
- * A true Map that is shown, not edited, and that `JSON.stringify` writes as an object.
- */
+/** A read-only Map for views. */
 import { recordOf } from './value'
 
-/** The frozen Map of some entries. */
+/** Creates a frozen native Map that `JSON.stringify` writes as an object. */
 export function frozenMap<Key extends string, Value>(
   entries: Iterable<readonly [Key, Value]>,
 ): ReadonlyMap<Key, Value> {
-  // Not enumerable, so that it is equal to a Map without it.
+  // `toJSON` is not enumerable, so the result deep-equals an ordinary Map.
   return Object.freeze(Object.defineProperty(new Map(entries), 'toJSON', toJson))
 }
 

@@ -1,7 +1,8 @@
 /**
- * Writes nothing but a hash of what would be written, and which dots are gone: what a change is known by in its chain.
+ * A `Writer` that computes a hash instead of bytes, for fork detection (`replica/chain.ts`). It also collects
+ * tombstones.
  *
- * It takes the same calls as the other writers, so equal states give equal hashes on every platform.
+ * It receives the same calls as the other writers, so equal states have equal hashes on every platform.
  */
 
 import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
@@ -9,15 +10,14 @@ import { withPrototype } from '../core/base/prototype'
 import { mix } from '../core/collections/key'
 import { type Ahead, goneStamp, type Writer } from './format'
 
-/** A writer of hashes. */
 export interface HashWriter extends Writer, Ahead {
-  /** The hash of all that was written, an integer of 42 bits. */
+  /** Returns the hash as a 42-bit integer. */
   hash(): number
-  /** All 64 bits of it, as two halves of 32. */
+  /** Returns the full 64-bit hash in two halves. */
   lanes(): { readonly low: number; readonly high: number }
 }
 
-/** The writer's own fields; its functions are shared, since one is made for every change. */
+/** The state of a writer. Its methods are on a prototype, because every change creates a writer. */
 interface Lanes {
   low: number
   high: number
@@ -44,7 +44,7 @@ export function hashChange<S>(
   return writer
 }
 
-/** Returns the dots of the waiting removals in a state. O(state). */
+/** Returns the dots of a state's tombstones: removals whose writes have not arrived yet. O(state). */
 export function aheadIn<S>(type: { write(writer: Writer, state: S): void }, state: S): CausalContext {
   const writer = hashWriter(0)
   type.write(writer, state)
@@ -84,7 +84,7 @@ const methods: HashWriter & ThisType<HashWriter & Lanes> = {
       word(this, of.length)
       for (let i = 0; i < of.length; i++) word(this, of[i] as number)
     } else {
-      // Values are canonical, so their JSON is; the word before it tells it from a text.
+      // Stored values have sorted keys, so their JSON is canonical. The tag distinguishes it from a string.
       word(this, -2)
       text(this, JSON.stringify(of))
     }

@@ -1,14 +1,10 @@
-/**
- * Which replica ids a state names, from what its type writes.
- */
+/** Finds the replica ids that occur in a state. */
 import type { ReplicaId } from '../clocks/replica-id'
 import type { DotWithStamp, Writer } from './format'
 import { goneStamp } from './format'
 import { sizeWriter } from './size-writer'
 
-/**
- * Adds the ids that `write` names. Keys of some types hold dots as text, so what follows an `@` there counts as one.
- */
+/** Adds the replica ids that `write` writes to `ids`. Some types use keys such as `3@alice`, so those count too. */
 export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void): void {
   const collector: Writer = Object.assign(sizeWriter(), {
     id: (id: ReplicaId) => void ids.add(id),

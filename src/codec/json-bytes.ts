@@ -1,18 +1,15 @@
 /**
- * Canonical JSON of values that hold bytes: these stand as `{ "$bytes": "AAEC" }`.
+ * Represents bytes in JSON as `{ "$bytes": "AAEC" }`, and dates as `{ "$bytes": { "date": 0 } }`.
  *
- * A date stands as `{ "$bytes": { "date": 0 } }`. A key of its own would change the meaning of stored records that have
- * it.
- *
- * A record of the application that looks like that gets one more `$`, so that neither is taken for the other. Left out:
- * JSON without bytes, in which every record is what it seems to be.
+ * Dates reuse the key, because reserving another one would change the meaning of stored data. An application's object
+ * of the same shape is escaped with one more `$`. JSON without any bytes or dates is not escaped.
  */
 import { fromBase64Url } from './base64url'
 import { isBytes, jsonOfBytes } from './byte-values'
 import { frozenDate, isDate } from './date-values'
 import { recordOf } from './value'
 
-/** The only key of a record that stands for bytes, or for a record that looks like it. */
+/** Matches the reserved key and its escaped forms. */
 const mark = /^\$+bytes$/
 
 /** Returns true if a value holds bytes or a date, which JSON lacks. */
@@ -26,13 +23,13 @@ export function holdsDate(of: unknown): boolean {
   return typeof of === 'object' && of !== null && !isBytes(of) && (isDate(of) || Object.values(of).some(holdsDate))
 }
 
-/** The JSON of what holds bytes. */
+/** Replaces bytes and dates with their JSON form. */
 export function withoutBytes(of: unknown): unknown {
   if (isDate(of)) return { $bytes: { date: +of } }
   return isBytes(of) ? jsonOfBytes(of) : mapped(of, withoutBytes, key => `$${key}`)
 }
 
-/** What such JSON stands for; `fail` refuses what it cannot be. */
+/** The inverse of `withoutBytes`. Calls `fail` for an invalid `$bytes`. */
 export function withBytes(json: unknown, fail: (got: unknown) => never): unknown {
   const of = json as { readonly $bytes?: unknown }
   return isMarked(json) && Object.hasOwn(of, '$bytes')

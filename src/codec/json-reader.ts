@@ -18,9 +18,9 @@ import { checkValue } from './check-value'
 import { type DecodeCode, DecodeError } from './decode-error'
 import { type Ahead, goneStamp, type Limits, type ReadDot, type Reader, sizeMaxDefault } from './format'
 
-/** A reader of JSON; `end` refuses what is left over. */
+/** A reader of JSON. `end` rejects trailing items. */
 export interface JsonReader extends Reader, Ahead {
-  /** Says which dots the state to be read has seen, and whether it may name removals of these. */
+  /** Sets the `seen` and `names` of the `Delta` being decoded. The dots in its state are checked against them. */
   expect(seen: CausalContext, names: boolean): void
   end(): void
 }
@@ -57,7 +57,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
     if (at < items.length) refuse(`an array of ${at} items`, items.length)
   }
 
-  /** Reads a nested array as a whole: what `read` leaves over is refused. */
+  /** Reads a nested array, and rejects any items that `readItems` leaves unread. */
   function nested<Whole>(readItems: (length: number) => Whole): Whole {
     const inner = next()
     if (!Array.isArray(inner)) refuse('an array', inner)

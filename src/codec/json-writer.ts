@@ -1,19 +1,18 @@
 /**
- * Writes the canonical JSON form: what `byte-writer.ts` writes, as nested arrays that a person can read.
+ * Encodes states as canonical JSON: the content of `byte-writer.ts` as readable nested arrays.
  *
- * Dots are texts (`3@alice`, and `-3@alice` for one removed before it was seen), ids are texts, values are themselves.
+ * A dot (write id) is a string such as `3@alice`, or `-3@alice` for a tombstone.
  */
 import { dotText } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
 import { goneStamp, type Writer } from './format'
 import type { Json } from './value'
 
-/** A writer of JSON; `done` gives the array of what was written at the top. */
+/** A writer of JSON. `done` returns the top-level array. */
 export interface JsonWriter extends Writer {
   done(): readonly Json[]
 }
 
-/** Makes an empty writer. */
 export function jsonWriter(): JsonWriter {
   let out: Json[] = []
   const outer: Json[][] = []

@@ -1,9 +1,9 @@
 /**
- * Finds the cheapest way to say bytes as literals and matches of earlier bytes, at given costs: a shortest path.
+ * LZ77 match finding: splits bytes into literals and matches of earlier bytes.
  *
- * From the end to the start, since the cheapest way on from each place follows from those of the places behind it. A
- * candidate is worth a look only if it is longer than all nearer ones: so the last places of the same 3 and 4 bytes,
- * and a few of 5.
+ * The optimal parse is a shortest path. It runs backwards, because the best step at each offset depends on the later
+ * ones. A candidate only helps if it is longer than all nearer ones. So it tries the previous occurrence of the same 3
+ * bytes, of the same 4 bytes, and a few of the same 5 bytes.
  *
  * @see Storer and Szymanski, Data Compression via Textual Substitution, 1982, whose costs are all alike; ours are the
  * lengths of the codes that a parse before gave, and only so many candidates are tried.
@@ -19,22 +19,22 @@ import {
   matchMin,
 } from './pack-format'
 
-/** What a symbol without a code is taken to cost: it may get one in the next code, about as long as the longest. */
+/** The assumed cost in bits of a symbol without a code. The next pass may give it a long one. */
 const noCode = 12
-/** A match of so many bytes is taken whole, and no longer one looked for. */
+/** A match of this length ends the search and is used in full. */
 const longMatch = 64
 
-/** The symbol of a number; its extra bits are its lowest ones. */
+/** Returns the symbol for a length or distance. The low bits follow as extra bits. */
 export function symbolOf(n: number, split: number): number {
   const extra = Math.max(0, 31 - Math.clz32(n | 1) - split)
   return (extra << split) + (n >> extra)
 }
 
-/** The last places before each place that may have the same 3, 4 and 5 bytes, or -1. O(n). */
+/** Builds hash chains: for each offset, the previous offset with the same hash of 3, 4 and 5 bytes, or -1. O(n). */
 export function chains(bytes: Uint8Array): readonly Int32Array[] {
   const tables = (size: number): Int32Array[] => [3, 4, 5].map(() => new Int32Array(size).fill(-1))
   const before = tables(bytes.length)
-  // Hashes have 16 bits. Short inputs get smaller tables with linear probing, which find the same places.
+  // Hashes have 16 bits. Short inputs get smaller tables with linear probing, which find the same offsets.
   const mask = Math.min((2 << (32 - Math.clz32(bytes.length))) - 1, 0xffff)
   const [last, hashes] = [tables(mask + 1), tables(mask + 1)]
   for (let at = 0; at < bytes.length; at++) {
@@ -55,10 +55,9 @@ export function chains(bytes: Uint8Array): readonly Int32Array[] {
 }
 
 /**
- * The cheapest parse at the costs of two codes, with at most `depth` candidates for each place. O(n · depth).
+ * Finds the cheapest parse for the given code lengths, with at most `depth` candidates per offset. O(n · depth).
  *
- * The result holds for each place the best step from there: the length in 9 bits, 1 for a literal, and above it the
- * distance.
+ * Returns the best step at each offset: its length in the low 9 bits (1 for a literal), and its distance above them.
  */
 export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: Uint8Array, depth: number): Int32Array {
   const size = bytes.length
@@ -80,7 +79,7 @@ export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: U
       const distance = at - from
       if (from < 0 || distance > distanceMax) break
       if (bytes[from] !== bytes[at] || bytes[from + longest] !== bytes[at + longest]) continue
-      // One byte later, what is at this distance may have matched already: so runs are not compared again and again.
+      // If the next offset matched at this distance, extend that match instead of comparing a long run again.
       let length = distance === lastDistance ? Math.min(lastLength + 1, most) : 1
       if (length === 1) while (length < most && bytes[from + length] === bytes[at + length]) length++
       if (length <= longest) continue
@@ -101,12 +100,12 @@ export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: U
   return steps
 }
 
-/** How many places a quick parse remembers, as a power of two: of a short part fewer. */
+/** The size of the greedy parse's hash table, as a power of two. */
 const skimBits = (size: number): number => (size > 0x10000 ? 17 : 14)
 
 /**
- * A quick parse: from the start on, with the last place of the same 4 bytes as the one candidate, and ever fewer looks
- * where nothing matches. O(n), a tenth of the time of a cheapest parse, whose steps are a fifth shorter.
+ * A greedy parse that tries only the previous occurrence of the same 4 bytes, and skips faster while nothing matches.
+ * O(n). It is ten times as fast as the optimal parse, whose output is a fifth smaller.
  */
 export function skim(bytes: Uint8Array): Int32Array {
   const size = bytes.length
@@ -118,7 +117,7 @@ export function skim(bytes: Uint8Array): Int32Array {
   for (let at = 0, misses = 0; at + 4 <= size; ) {
     const word = view.getInt32(at, true)
     const hash = Math.imul(word, 0x9e3779b1) >>> (32 - bits)
-    // The distance before is the cheapest, and a long repetition goes on at it.
+    // Prefer the previous distance: it is cheapest, and continues a long repetition.
     const from = at >= distance && view.getInt32(at - distance, true) === word ? at - distance : (last[hash] as number)
     last[hash] = at
     let length = 0

@@ -1,9 +1,7 @@
 /**
- * Packs bytes, text and columns of small numbers: literals and matches of earlier bytes, in two canonical Huffman
- * codes.
+ * Compresses bytes with LZ77 and two canonical Huffman codes.
  *
- * The format stands in docs/internals/codec.md. All arithmetic is of integers, so equal bytes pack equally on every
- * engine.
+ * docs/internals/codec.md describes the format. All arithmetic uses integers, so every engine produces the same output.
  */
 import type { Packer } from './format'
 import {
@@ -24,24 +22,23 @@ import {
 import { chains, parse, skim, symbolOf } from './pack-match'
 import { unpack } from './unpack'
 
-/** Fewer bytes are stored: the lengths of the codes alone take some fifty. */
+/** Shorter input stays uncompressed, because the code lengths alone take about 50 bytes. */
 const packedMin = 64
-/** How many candidates a match has in each of the parses, of which each finds the costs for the next. */
+/** The number of match candidates in each pass. The first pass estimates the symbol costs for the second. */
 const depths = [2, 16] as const
-/**
- * More bytes are packed quickly: the fewest bits would take a third of a second for each MB, in which nothing else
- * happens.
- */
+/** Longer input uses the greedy parse. The optimal one would block the thread for a third of a second per MB. */
 const thoroughMax = 256 * 1024
 
 /**
- * Where time matters, fewer bytes are stored, since finding the codes takes longer than a keystroke; more would take
- * over 15 ms.
+ * Quick mode compresses only in this range. Below it, building the codes costs more than a keystroke. Above it,
+ * compression takes over 15 ms.
  */
 const quickMin = 512
 const quickMax = 1024 * 1024
 
-/** Packs bytes. The result is at most one byte longer: where packing does not help, they are stored. O(n). */
+/**
+ * Compresses bytes, or stores them if that does not help. The result is at most one byte longer than the input. O(n).
+ */
 export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
   const size = bytes.length
   const isStored = size < packedMin || size >= packed || (isQuick === true && (size < quickMin || size > quickMax))
@@ -52,17 +49,17 @@ export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
   return stored
 }
 
-/** The packed form, or undefined if it is no shorter than the bytes. */
+/** Returns undefined if the result would not be shorter than the input. */
 function fold(bytes: Uint8Array, isQuick: boolean): Uint8Array | undefined {
   const counts = new Int32Array(allSymbols)
   const symbols = symbolsOf(bytes, isQuick ? skim(bytes) : cheapest(bytes), counts)
   return write(bytes.length, symbols, codesOf(counts))
 }
 
-/** The steps that take the fewest bits, as far as `depths` go. */
+/** Runs the optimal parse in two passes. */
 function cheapest(bytes: Uint8Array): Int32Array {
   const before = chains(bytes)
-  // A guess: the bytes as they are, a match for each few of them, and all distances alike.
+  // The first estimate: actual byte frequencies, and equal frequencies for all lengths and distances.
   const counts = new Int32Array(allSymbols).fill((bytes.length >> 6) + 1, literals)
   for (const byte of bytes) (counts[byte] as number)++
   symbolsOf(bytes, parse(bytes, before, codesOf(counts), depths[0]), counts.fill(0))
@@ -105,7 +102,7 @@ function numberSymbol(base: number, n: number, split: number): number {
 }
 
 function write(size: number, symbols: readonly number[], codes: Uint8Array): Uint8Array | undefined {
-  // What is written beyond the end is lost, and not wanted.
+  // Writes past the end are ignored. Such a result is too long, and is discarded below.
   const out = new Uint8Array(size)
   let length = 0
   let held = 0
@@ -143,19 +140,18 @@ function write(size: number, symbols: readonly number[], codes: Uint8Array): Uin
   return length < out.length ? out.slice(0, length) : undefined
 }
 
-// Makes a Huffman code of bounded length, as the lengths of its codes: how many bits each symbol takes when it occurs
-// so often.
+// If a code is too long, this retries with a higher minimum weight for rare symbols. Package-merge would be optimal,
+// but saves only a few bytes in 25,000.
 //
-// If a code is too long, the rarest symbols count as more. That is not optimal as package-merge would be, but loses
-// only a few bytes in 25,000.
-//
-// @see Huffman, A Method for the Construction of Minimum-Redundancy Codes, 1952; ours has codes of at most 10 bits.
+// Source: Huffman, "A Method for the Construction of Minimum-Redundancy Codes" (1952).
 
-/** The lengths of a complete code of at most 10 bits, 0 for a symbol without code. Symbols 0 and 1 always have one. */
+/**
+ * Returns the bit lengths of a complete Huffman code, at most 10, and 0 for unused symbols. Symbols 0 and 1 always get
+ * a code.
+ */
 export function codeLengths(counts: Int32Array, floor = 1): Uint8Array {
   const size = counts.length
-  // A node of the code's tree is its symbol, or a number from `size` on. Those without a parent wait, the lightest
-  // last.
+  // Leaves are numbered by symbol, inner nodes from `size` on. `waiting` has the nodes without a parent, lightest last.
   const weights = new Int32Array(2 * size)
   const parents = new Int32Array(2 * size)
   const waiting = new Int32Array(size)
@@ -169,7 +165,7 @@ export function codeLengths(counts: Int32Array, floor = 1): Uint8Array {
       parents[a] = parents[b] = node
     } else if (counts[node] || node < 2) weights[node] = Math.max(counts[node] as number, floor)
     else continue
-    // Before all that are as heavy, so that it is taken after them: then the longest code is short.
+    // Insert before nodes of equal weight, so that those merge first. This keeps the longest code short.
     let at = count++
     for (; at > 0 && (weights[waiting[at - 1] as number] as number) <= (weights[node] as number); at--)
       waiting[at] = waiting[at - 1] as number

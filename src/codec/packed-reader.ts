@@ -1,24 +1,21 @@
-/**
- * Reads columns of numbers and text from bytes: short ones as they are, long ones packed, all together bounded in what
- * they unfold to.
- */
+/** Decodes columns of numbers and text. Long ones are compressed, and share one limit on their expanded size. */
 import { isWellFormed } from '../clocks/replica-id'
 import { packMin } from './byte-format'
 import type { Packer, Reader } from './format'
 
-/** Where the bytes come from; each call goes on behind the one before. */
+/** The input. Each read advances its position. */
 export interface PartSource extends Pick<Reader, 'uint' | 'memory' | 'refuse'> {
   /** Returns how many bytes are left. */
   left(): number
-  /** Reads text of so many bytes. */
+  /** Reads `size` bytes as text. */
   utf8(size: number): string
   /** Unpacks the next part, of at most `lengthMax` bytes. Each counts as `bytesEach` against the size limit. */
   unpacked(packer: Packer, bytesEach: number, lengthMax?: number): PartSource
 }
 
-/** What comes of a number in a column: it stands for a part of a run, a span or a deletion. */
+/** The estimated memory of the object that a sequence builds from one number of a column. */
 const elementMemory = 64
-/** What a number, or an element that holds nothing, takes in memory. */
+/** The memory of a number or an empty element, in bytes. */
 export const numberSize = 8
 
 /** Reads what `Writer.numbers` wrote. */

@@ -1,7 +1,4 @@
-/**
- * Views as plain JSON with one form for equal content, so that two views can be compared, shown, and written to a
- * history.
- */
+/** Converts views to canonical plain data, so that they can be compared, printed and recorded. */
 import { copyBytes, isBytes } from './byte-values'
 import { isDate } from './date-values'
 import { recordOf } from './value'
@@ -30,7 +27,7 @@ export function plainOf(value: unknown): unknown {
   return ofEntries(Object.entries(value).map(([key, item]) => [key, plainOf(item)] as const))
 }
 
-/** The text of a plain value, equal for equal values. */
+/** Returns the same string for equal values. */
 export function textOf(value: unknown): string {
   return JSON.stringify(plainOf(value)) ?? String(value)
 }
@@ -50,7 +47,7 @@ function byText(a: unknown, b: unknown): number {
   return textA < textB ? -1 : textA > textB ? 1 : 0
 }
 
-// The views of maps and sets are facades, not instances of Map and Set, so they are known by their methods.
+// Views of maps and sets are not instances of Map and Set, so they are recognized by their methods.
 function isMap(value: object): value is ReadonlyMap<unknown, unknown> {
   return isSet(value) && 'get' in value && typeof value.get === 'function'
 }

@@ -1,19 +1,19 @@
-/**
- * Tells whether a delta only removes, from what its type writes: then a store takes it that has no room for more.
- *
- * What removes names dots that are gone, elements that are deleted, or writes that hold nothing: no value of an
- * `lwwMap`, `false` in a `removeWinsSet`, the trash of a tree. Where it is not sure, the answer is no.
- */
+/** Detects deltas that only remove data. */
 import type { Writer } from './format'
 import { sizeWriter } from './size-writer'
 
-/** The place of a tree's node in the trash. */
+/** The number that a tree writes for a move to the trash. */
 const trash = 1
 
-/** Whether what `write` writes adds nothing. */
+/**
+ * Returns true if a delta certainly only removes data. A store that is full still accepts those.
+ *
+ * Removals are tombstones, deleted elements, and writes without content: a delete in an `lwwMap`, `false` in a
+ * `removeWinsSet`, or a move to a tree's trash.
+ */
 export function removesOnly(write: (writer: Writer) => void): boolean {
   let adds = false
-  /** Undefined outside of a write that stands, then whether something was written in it. */
+  /** Undefined outside a live entry. Inside one, true once it has written any payload. */
   let isTold: boolean | undefined
   const tell = (isRemoval: boolean): void => {
     if (!isRemoval || isTold === undefined) adds = true
@@ -28,7 +28,7 @@ export function removesOnly(write: (writer: Writer) => void): boolean {
     uint: (of: number) => {
       if (isTold !== undefined) tell(isTold || of === trash)
     },
-    // Elements of sequences are placed behind a list of who wrote them; a record lists its fields as pairs.
+    // A sequence that inserts elements starts with a list of their writers. A struct lists its fields as pairs.
     list: <Item>(items: readonly Item[], each: (item: Item, index: number) => void) => {
       if (items.length > 0 && !Array.isArray(items[0])) adds = true
       else items.forEach(each)

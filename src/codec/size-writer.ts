@@ -1,15 +1,15 @@
 /**
- * Writes nothing but how much would be written, before anything is packed: what a change is measured by.
+ * Writers that inspect a state without encoding it: they estimate its size, collect its ids, or detect pure removals.
  *
- * Text and values count with their bytes, everything else with one byte, so it costs a fraction of writing.
+ * The size is that before compression. Text and values count their bytes, and everything else counts one byte, which is
+ * much cheaper than encoding.
  */
 import { withPrototype } from '../core/base/prototype'
 import type { Writer } from './format'
 import { utf8Length } from './value-writer'
 
-/** A writer of sizes. */
 export interface SizeWriter extends Writer {
-  /** The bytes so far, to within some bytes for each part. */
+  /** Returns the size so far, accurate to a few bytes per part. */
   size(): number
 }
 
@@ -17,7 +17,6 @@ interface Fields {
   bytes: number
 }
 
-/** Makes a writer that has counted nothing. */
 export function sizeWriter(): SizeWriter {
   return new SizeRecord(0) as unknown as SizeWriter
 }
@@ -83,7 +82,7 @@ const SizeRecord = /* @__PURE__ */ withPrototype(
   methods,
 )
 
-/** The bytes of a canonical value, about. */
+/** Estimates the encoded size of a stored value, in bytes. */
 export function sizeOfValue(of: unknown): number {
   if (typeof of === 'string') return 1 + utf8Length(of)
   if (typeof of !== 'object' || of === null) return 1

@@ -1,10 +1,8 @@
 /**
- * Unpacks what `pack` made, from bytes that nobody trusts: literals and matches of earlier bytes, in two canonical
- * codes.
+ * Decompresses untrusted input in the format of `pack.ts`.
  *
- * The first call matters most, when the engine has compiled nothing yet: so a whole code takes one look in a table, a
- * match two reads, and the engine copies. Bits come highest first, so that the codes of one symbol are neighbours in
- * its table.
+ * It is tuned for the first call, before the JIT has compiled it. A code takes one table lookup, a match takes two
+ * reads, and `copyWithin` does long copies. Bits are read highest first, so a symbol's table entries are adjacent.
  */
 import {
   allSymbols,
@@ -24,18 +22,21 @@ import {
 
 type Fail = (expected: string, got: unknown) => never
 
-/** What a byte can unfold to: a match of 258 bytes takes 7 bits or more, so 8 bits are at most 294.9 bytes. */
+/**
+ * The largest expansion per input byte. A match of 258 bytes takes at least 7 bits, so 8 bits yield at most 294.9
+ * bytes.
+ */
 const unfoldMax = 295
 
 /** Matches up to this length are copied byte by byte. */
 const byHandMax = 24
-/** From so many bytes on it pays to look for two literals at once. */
+/** From this size on, it pays to decode two literals per lookup. */
 const pairsMin = 4096
 
-/** Longer parts get memory of their own. */
+/** Larger buffers are not reused. */
 const lentMax = 256 * 1024
 
-/** Lends the same memory again and again: the first use of fresh memory takes as long as to unpack. */
+/** Reuses one scratch buffer, because touching fresh memory takes as long as decompressing. */
 function memoryLender(): (size: number) => Uint8Array {
   let lent = new Uint8Array(0)
   return size => {
@@ -49,15 +50,14 @@ const inputMemory = /* @__PURE__ */ memoryLender()
 const outputMemory = /* @__PURE__ */ memoryLender()
 
 /**
- * Unpacks the bytes in `[start, end)`, which must be one packed form and nothing else. O(size).
+ * Decompresses `bytes[start, end)`, or calls `fail`. The result is valid until the next call. O(size).
  *
- * Allocates nothing but a copy of the input before the size is at most `sizeMax`, and at most 295 times that of the
- * input. Any input gives bytes or a call of `fail`; the bytes are valid until the next call. Bytes have many packed
- * forms, of which `pack` gives one; all are accepted.
+ * Output is allocated only after its size is known to be within `sizeMax` and 295 times the input. Any valid
+ * compression is accepted, not only the one that `pack` would choose.
  */
 export function unpack(bytes: Uint8Array, start: number, end: number, sizeMax: number, fail: Fail): Uint8Array {
   const count = end - start
-  // 8 bytes of zeros behind the input: a match that begins in its last bit reads up to 7 bytes beyond.
+  // Pad with zeros: a match that starts in the last bit reads up to 7 bytes past the end.
   const padded = inputMemory(count + 8)
   padded.set(bytes.subarray(start, end))
   padded.fill(0, count)
@@ -79,15 +79,14 @@ export function unpack(bytes: Uint8Array, start: number, end: number, sizeMax: n
 }
 
 /**
- * Fills `out`, and gives where the next bit is. A read gives 32 bits from a whole byte on, so 25 or more that are
- * ahead.
+ * Fills `out` and returns the next bit offset. Each read loads 32 bits at a byte boundary, so at least 25 are usable.
  */
 function copy(input: DataView, start: number, limit: number, table: Int32Array, out: Uint8Array, fail: Fail): number {
   const size = out.length
   const pairs = size < pairsMin ? undefined : pairsOf(table)
   let bit = start
   for (let at = 0; at < size; ) {
-    // Up to 4 literals a read. What is written beyond them, or is none, is written again.
+    // Decodes up to 4 literals per read. Extra bytes written here are overwritten later.
     while (pairs !== undefined && at < size - 3 && bit <= limit) {
       const ahead = input.getInt32(bit >> 3) << (bit & 7)
       const first = pairs[ahead >>> (32 - codeBits)] as number
@@ -115,7 +114,7 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
     }
     ahead <<= used
     const extra = (entry >> 4) & 31
-    // Shifted in two steps: one by 32 would be one by 0.
+    // Shift in two steps, because JavaScript treats a shift by 32 as a shift by 0.
     const stop = at + value - literals + ((ahead >>> 1) >>> (31 - extra))
     const distance = table[((ahead << extra) >>> (32 - codeBits)) + codePlaces] as number
     bit += used + extra + (distance & 15)
@@ -123,9 +122,9 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
     const from = at - (distance >>> 9) - (((input.getInt32(bit >> 3) << (bit & 7)) >>> 1) >>> (31 - more))
     bit += more
     if (from < 0 || stop > size) fail('a match of earlier bytes', from)
-    // To call the engine takes longer than to copy some bytes.
+    // For a few bytes, a loop is faster than calling `copyWithin`.
     if (stop - at <= byHandMax) for (let next = from; at < stop; at++) out[at] = out[next++] as number
-    // A match may reach into itself; what it repeats then doubles with each copy.
+    // A match may overlap its own output. Each copy then doubles the available bytes.
     while (at < stop) {
       const count = Math.min(stop - at, at - from)
       out.copyWithin(at, from, from + count)
@@ -136,8 +135,8 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
 }
 
 /**
- * What the next bits are where they begin with a literal, else 0: it and one more if that is whole, in 8 bits each,
- * then how many they are, in 4, and how many bits they take, in 4.
+ * Builds a table that decodes up to two literals at once. From the lowest bit, an entry has the bits consumed (4 bits),
+ * the number of literals (4), and the literals (8 each). It is 0 if the next symbol is not a literal.
  */
 function pairsOf(table: Int32Array): Int32Array {
   const pairs = new Int32Array(codePlaces)
@@ -153,7 +152,7 @@ function pairsOf(table: Int32Array): Int32Array {
   return pairs
 }
 
-/** Reads the lengths of both codes, and gives where the next bit is. */
+/** Reads the lengths of both codes, and returns the next bit offset. */
 function readCodes(input: DataView, limit: number, codes: Uint8Array, fail: Fail): number {
   let bit = 32
   for (let at = 0, last = 0; at < allSymbols; ) {
@@ -170,10 +169,9 @@ function readCodes(input: DataView, limit: number, codes: Uint8Array, fail: Fail
 }
 
 /**
- * What the next bits begin with, for all that 10 bits can be, first in the main code, then in that of distances: the
- * least number of a symbol, how many extra bits it has in 5 bits, and the length of its code in 4. Codes must be
- * complete, so none has a single symbol or none. Literals are numbers below 256, lengths of matches those from there
- * on.
+ * Builds the 10-bit lookup tables of the main code and then the distance code. From the lowest bit, an entry has the
+ * code length (4 bits), the number of extra bits (5), and the base value. Match lengths are offset by 256. Both codes
+ * must be complete, so each has at least two symbols.
  */
 function tableOf(codes: Uint8Array, fail: Fail): Int32Array {
   const places = placesOf(codes)

@@ -1,30 +1,26 @@
-/**
- * Reads plain values and keys from bytes: the tags of `byte-writer.ts`, in their shortest forms only, nested no deeper
- * than allowed.
- */
+/** Decodes the values and keys of `value-writer.ts`. It accepts only the shortest forms, and limits nesting. */
 import { compareKeys, type Scalar } from '../core/collections/key'
 import { longMin, mediumMin, sharedPrefix, shortMin, unzigzag } from './byte-format'
 import type { DecodeCode } from './decode-error'
 import { sharedPrefixMax } from './format'
 import { recordOf } from './value'
 
-/** Where the bytes come from; each call goes on behind the one before. */
+/** The input. Each read advances its position. */
 export interface ByteSource {
   byte(): number
   uint(): number
   float(): number
-  /** Text of so many bytes of UTF-8. */
+  /** Reads `size` bytes as UTF-8. */
   text(size: number): string
-  /** A copy of so many bytes. */
+  /** Returns a copy of the next `size` bytes. */
   bytes(size: number): Uint8Array
-  /** The date at a time in milliseconds. */
+  /** Creates a date from a time in milliseconds. */
   date(time: number): Date
-  /** A count, and so many items. */
+  /** Reads a count and then that many items. */
   items<Item>(read: (index: number) => Item): Item[]
   fail(code: DecodeCode, expected: string, got: unknown): never
 }
 
-/** What reads values. */
 export interface ValueReader {
   value(): unknown
   key(previous: Scalar | undefined): Scalar
@@ -33,13 +29,13 @@ export interface ValueReader {
 /** Makes a reader of values that nest at most `depthMax` levels deep. */
 export function valueReader(source: ByteSource, depthMax: number): ValueReader {
   const { byte, uint, float, text, bytes, date, items } = source
-  // Its type is said, so that what follows a call of it is known not to be reached.
+  // TypeScript narrows after a call that returns `never` only if the function has an explicit type.
   const fail: ByteSource['fail'] = source.fail
   let depth = 0
 
   function nested<Whole>(read: () => Whole): Whole {
     if (depth++ === depthMax) fail('limit', `nesting of at most ${depthMax} levels`, 'more')
-    // Also after a fault: the reader is used again.
+    // Restore the depth after an error too, because the reader is reused.
     try {
       return read()
     } finally {

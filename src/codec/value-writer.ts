@@ -5,17 +5,16 @@ import { longMin, mediumMin, sharedPrefix, shortMin, zigzag } from './byte-forma
 import { isDate } from './date-values'
 import type { Json } from './value'
 
-/** Where bytes go: the first `length` of a buffer are written. */
+/** A growing buffer whose first `length` bytes are in use. */
 export interface ByteOutput {
   bytes: Uint8Array
   length: number
-  /** Where the first value begins that is bytes or a date and that no mark stands for; -1 for none. */
+  /** The offset of the first `Uint8Array` or `Date` that `Writer.markBytes` has not covered yet, or -1. */
   bytesAt: number
-  /** True once a date is written. From then on, each mark is that of dates. */
+  /** True once a date is written. `markBytes` then inserts the marker for dates. */
   hasDate?: true
 }
 
-/** Makes room for so many bytes more. */
 export function reserve(of: ByteOutput, more: number): void {
   if (of.length + more <= of.bytes.length) return
   const grown = new Uint8Array(Math.max(2 * of.bytes.length, of.length + more))
@@ -23,13 +22,13 @@ export function reserve(of: ByteOutput, more: number): void {
   of.bytes = grown
 }
 
-/** One byte, of a number's low bits. */
+/** Writes the low 8 bits of a number. */
 export function byte(of: ByteOutput, value: number): void {
   if (of.length === of.bytes.length) reserve(of, 1)
   of.bytes[of.length++] = value
 }
 
-/** A varint. */
+/** Writes a varint. */
 export function uint(of: ByteOutput, n: number): void {
   let rest = n
   while (rest > 0x7f) {
@@ -39,11 +38,11 @@ export function uint(of: ByteOutput, n: number): void {
   byte(of, rest)
 }
 
-/** Longer text is written by the engine, which takes a third of the time, but some time to be called. */
+/** Longer text uses `TextEncoder`, which is three times as fast but has a fixed cost per call. */
 const byHandMax = 4096
 const encoder = /* @__PURE__ */ new TextEncoder()
 
-/** Well-formed text, without its length. It takes `size` bytes, or fewer. */
+/** Writes well-formed text without its length. `size` is an upper bound on its bytes. */
 export function writeUtf8(of: ByteOutput, text: string, size = 3 * text.length): void {
   if (text.length > byHandMax) {
     writeBytes(of, encoder.encode(text))
@@ -73,21 +72,19 @@ export function writeUtf8(of: ByteOutput, text: string, size = 3 * text.length):
   of.length = length
 }
 
-/** Bytes as they are. */
 export function writeBytes(of: ByteOutput, bytes: Uint8Array): void {
   reserve(of, bytes.length)
   of.bytes.set(bytes, of.length)
   of.length += bytes.length
 }
 
-/** The bytes that a varint takes. */
 export function varintLength(n: number): number {
   let length = 1
   for (let rest = n; rest > 0x7f; rest = Math.floor(rest / 128)) length++
   return length
 }
 
-/** The bytes that UTF-8 needs for well-formed text. */
+/** The text must be well-formed. */
 export function utf8Length(text: string): number {
   if (text.length > byHandMax) return longLength(text)
   let size = text.length
@@ -99,12 +96,12 @@ export function utf8Length(text: string): number {
   return size
 }
 
-/** The same for long text, in parts, so that it takes no memory. */
+/** Measures long text in chunks, to avoid allocating its whole encoding. */
 function longLength(text: string): number {
   const part = new Uint8Array(3 * byHandMax)
   let size = 0
   for (let at = 0; at < text.length; ) {
-    // No surrogate pair is cut.
+    // Do not split a surrogate pair.
     const end = at + byHandMax - ((text.charCodeAt(at + byHandMax - 1) & 0xfc00) === 0xd800 ? 1 : 0)
     size += encoder.encodeInto(text.slice(at, end), part).written
     at = end
@@ -113,8 +110,8 @@ function longLength(text: string): number {
 }
 
 /**
- * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 list, 8 record, 9 integer in 2
- * bytes, 10 in 3 bytes, 11 none where there may be none, 12 bytes, 13 date, 16 + n small integer, 128 + n short text.
+ * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 array, 8 object, 9 integer in 2
+ * bytes, 10 in 3 bytes, 11 absent, 12 bytes, 13 date, 16 + n small integer, 128 + n short text.
  */
 export function writeValue(to: ByteOutput, of: unknown): void {
   if (of === null) byte(to, 0)
@@ -188,7 +185,7 @@ function writeNumber(to: ByteOutput, n: number): void {
   }
 }
 
-/** The key of an entry, behind that of the entry before. */
+/** Writes a key, omitting the prefix that it shares with the previous key. */
 export function writeKey(to: ByteOutput, of: unknown, previous: unknown): void {
   if (typeof of !== 'string') {
     byte(to, 0)

@@ -13,13 +13,13 @@ export type Storable = Json | Date | readonly Storable[] | { readonly [key: stri
 
 /** How deep values may nest. */
 export const valueDepthMax = 64
-/** How many arrays and records a value may have in all; a part that stands in several places counts in each. */
+/** The maximum number of arrays and objects in a value. A shared part counts each time it occurs. */
 export const valueSizeMax = 0x100000
 
 /** Stored objects that look like the JSON of bytes or of a `Buffer`. `reconcile` keeps them as objects. */
 export const bytesLookalikes: WeakSet<object> = /* @__PURE__ */ new WeakSet()
 
-/** A frozen plain object; `__proto__` and the like become own properties, as in JSON.parse. */
+/** Creates a frozen plain object. Keys such as `__proto__` become own properties, as in `JSON.parse`. */
 export function recordOf(keys: readonly string[], values: readonly unknown[]): object {
   const record = {}
   keys.forEach((key, i) => {
@@ -29,7 +29,7 @@ export function recordOf(keys: readonly string[], values: readonly unknown[]): o
   return Object.freeze(record)
 }
 
-/** Whether two values are the same, whatever the order of their keys; `known` is a checked value, or undefined. */
+/** Compares values deeply, ignoring key order. `known` must have passed `checkValue`, or be undefined. */
 export function valuesEqual(known: unknown, other: unknown): boolean {
   if (known === other) return true
   if (typeof known !== 'object' || known === null) return false
@@ -52,10 +52,10 @@ export function valuesEqual(known: unknown, other: unknown): boolean {
 
 type Fields = { readonly [key: string]: unknown }
 
-/** Whether a value is an object as literals and JSON.parse make them. */
+/** Returns true for an object literal, and false for arrays and class instances. */
 export function isPlainObject(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false
   const prototype = Object.getPrototypeOf(value) as object | null
-  // Objects of another realm have another Object.prototype, whose own prototype is null all the same.
+  // Another realm has a different `Object.prototype`, but its prototype is also null.
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }

@@ -1,11 +1,12 @@
 /**
- * Chain hashes, which detect that one dot identifies two different changes.
+ * Detects forks: two different changes with the same replica id and counter (the same dot).
  *
- * Each change has a hash over its content and the hash of the writer's previous change. For each run of dots, a replica
- * keeps a mark at the end, a mark just before the start unless that is 1, and up to eight checkpoints. Checkpoints are
- * chosen by hash, so the marks depend only on the dots seen. Different hashes for one change mean a fork: an id was
- * used twice, or an old version was edited again. A fork that no mark covers is found only by comparing the histories
- * change by change.
+ * Each change is hashed together with the hash of its writer's previous change. A replica keeps only some of these
+ * hashes, called marks. For each contiguous run of dots, it keeps one at the end, one just before the start unless that
+ * is 1, and up to eight checkpoints. Checkpoints are chosen by hash, so the marks depend only on the dots seen.
+ *
+ * Different hashes for one change mean that an id was used twice, or an old version was edited again. A fork that no
+ * mark covers is found only by comparing the histories change by change.
  */
 
 import { type CausalContext, type Runs, runReaching } from '../clocks/causal-context'
@@ -68,14 +69,12 @@ export class ForkedReplicaError extends InvariantError {
   }
 }
 
-/** No marks. */
 export function emptyChains(): Chains {
   return emptyReplicaMap()
 }
 
 /**
- * The marks that both sides know together, as far as `seen`, the dots of both, calls for; `a` itself when `b` adds
- * none.
+ * Merges marks, and keeps those needed for `seen`, the dots of both versions. Returns `a` itself if `b` adds none.
  *
  * @throws ForkedReplicaError when the sides know one change by different hashes.
  */
@@ -100,8 +99,7 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
  */
 export function extendMarks(marks: readonly Mark[], mark: Mark, runs: Runs): readonly Mark[] {
   const at = marks.length - 1
-  // The last mark was kept because the run ended with it. As a checkpoint it stays, and the oldest one of the run may
-  // give way.
+  // The last mark no longer ends the run. It stays only if it is a checkpoint, and may then evict the oldest one.
   const next = marks.slice()
   next[isCheckpoint(marks[at] as Mark) ? at + 1 : at] = mark
   const oldest = next.length - 2 - checkpointsMax
@@ -114,19 +112,18 @@ function isCheckpoint({ hash }: Mark): boolean {
   return (hash & (checkpointEvery - 1)) === 0
 }
 
-/** The marks of either side that a context, part of what they have seen, calls for. Throws as {@link joinChains}. */
+/** Selects from both versions the marks needed for `seen`, a subset of their dots. Throws like {@link joinChains}. */
 export function marksWithin(a: Chains, b: Chains, seen: CausalContext): Chains {
   return mapReplicas(seen, (runs, id) => retain(id, unite(getOf(a, id) ?? [], getOf(b, id) ?? []), runs))
 }
 
 /**
- * Returns the next stamp among the last 24 of a millisecond. Only those replace the stamp of a change.
+ * Rounds a stamp up into the last 24 stamps of its millisecond. Only those are used to replace the stamp of a change.
  *
  * Replicas can hold different stamps for such a change, for example if a crash made a server lower it twice.
  */
 export const replacementStamp = (stamp: number): number => stamp + Math.max(0, 1000 - (stamp % 1024))
 
-/** The largest stamp of all marks. */
 export function latestStamp(chains: Chains): number {
   let latest = 0
   eachReplica(chains, marks => {
@@ -136,7 +133,7 @@ export function latestStamp(chains: Chains): number {
 }
 
 /**
- * What a state that has seen `runs` keeps of a writer's `marks`, which ascend and may repeat.
+ * Selects the marks of one writer that are needed for `runs`. `marks` must ascend, and may have duplicates.
  *
  * @throws ForkedReplicaError when two marks of one counter differ.
  */
@@ -159,20 +156,20 @@ export function retain(id: ReplicaId, marks: readonly Mark[], runs: Runs): reado
     const before = (runs[run] as number) - 1
     const isEdge = mark.counter === before || mark.counter === runs[run + 1]
     if (!isEdge && (mark.counter < before || !isCheckpoint(mark))) continue
-    // Of the checkpoints inside one run the oldest gives way.
+    // Evict the oldest checkpoint of this run.
     if (!isEdge && checkpoints.push(kept.length) > checkpointsMax) {
       kept.splice(checkpoints[0] as number, 1)
       checkpoints.pop()
     }
     kept.push(mark)
   }
-  // `push` has left room for 16 more.
+  // Drop the spare capacity that `push` has allocated.
   return kept.slice()
 }
 
 function unite(a: readonly Mark[], b: readonly Mark[]): readonly Mark[] {
   const all = [...a, ...b]
-  // Most often `b` goes on where `a` ends.
+  // Usually `b` starts where `a` ends.
   const isSorted = (a.at(-1)?.counter ?? 0) <= (b[0]?.counter ?? 0)
   return isSorted ? all : all.sort((x, y) => x.counter - y.counter)
 }

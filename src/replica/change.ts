@@ -48,7 +48,7 @@ export function inScope<T extends AnyCrdt>(
   return scope => recipe(type.edit(scope) as Edit<T>)
 }
 
-/** The same as `change`, for work on the scope itself. */
+/** Like `change`, but the callback receives the scope instead of the mutators. */
 export function changeInScope<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
@@ -66,10 +66,7 @@ export function changeInScope<T extends AnyCrdt>(
   return seedingOf(type)?.change(type, replica, make) ?? make(replica)
 }
 
-/**
- * A change that edits nothing: its one dot stands for all that its writer had seen, since in causal order nobody has
- * the one without the other.
- */
+/** Makes an empty change. Under causal delivery, a replica that has its dot also has everything its writer had seen. */
 export function attest<T extends AnyCrdt>(type: T, replica: Replica<T>): readonly [Replica<T>, Delta<T>] {
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, 0))
   scope.take()
@@ -77,7 +74,7 @@ export function attest<T extends AnyCrdt>(type: T, replica: Replica<T>): readonl
   return seal(type, replica, scope.change, scope.stamp)
 }
 
-/** Ends a change whose recipe gave `result`. */
+/** Finishes a change. `result` is the recipe's return value. */
 function settle<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
@@ -96,7 +93,7 @@ function settle<T extends AnyCrdt>(
   return change.delta === type.bottom ? [replica, emptyDelta(type)] : seal(type, replica, change, scope.stamp)
 }
 
-/** A change in progress; the only mutable thing of the core, alive during one call. */
+/** A change in progress. It is mutable, and exists only during one call. */
 interface OpenChange {
   readonly type: AnyCrdt
   /** The first dot of the change. */
@@ -104,14 +101,14 @@ interface OpenChange {
   /** The dot taken last. */
   last: number
   state: unknown
-  /** What was emitted; that of the first change of all, which is the whole state, is not joined twice. */
+  /** The join of all emitted deltas. In a replica's first change (`isFirst`), this is simply the state. */
   delta: unknown
   readonly isFirst: boolean
-  /** The token of the transient builder of the state; that of the delta's is `taken`. */
+  /** The token that allows mutating the state in place. `taken` doubles as the token for the delta. */
   owner: object
   /**
-   * What the replica has seen with the dots of this change, and these dots alone. Own dots count as seen once they are
-   * emitted, so the last entry of both arrays moves on.
+   * `seen` has the replica's dots including this change, and `taken` only this change's. Each emit extends both by
+   * mutating the last number of their runs.
    */
   readonly seen: CausalContext
   readonly seenRuns: number[]
@@ -122,12 +119,12 @@ interface OpenChange {
   flush: (() => void) | undefined
 }
 
-/** A scope keeps nothing that moves, so that a copy of it, with a part replaced, is a scope of the same change. */
+/** All mutable data is in `change`, so a spread copy of a scope still edits the same change. */
 interface ChangeScope extends Scope<unknown> {
   readonly change: OpenChange
 }
 
-/** Scopes share their functions: one is made for every change. */
+/** Every change creates a scope, so its methods are shared functions instead of closures. */
 function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): ChangeScope {
   const { id } = replica
   const runs = getOf(replica.seen, id)
@@ -144,7 +141,7 @@ function openScope(type: AnyCrdt, replica: Replica<AnyCrdt>, stamp: number): Cha
     owner: takenRuns,
     seen: setOf(replica.seen, id, seenRuns),
     seenRuns,
-    // Most often the replica has one writer, whose array of ids will do.
+    // If this is the only writer, reuse its array of ids.
     taken: mapOfOne(runs !== undefined && countReplicas(replica.seen) === 1 ? replica.seen.ids : [id], takenRuns),
     takenRuns,
     isOpen: true,
@@ -183,7 +180,7 @@ function defer(this: unknown, flush: () => void): boolean {
 
 function readState(this: unknown): unknown {
   const change = flushed(this)
-  // What is handed out to keep must not be changed in place any more.
+  // The caller may keep this state, so a new token stops further mutation of it.
   change.owner = {}
   return change.state
 }
@@ -225,7 +222,7 @@ function emitPart(this: unknown, part: unknown, next?: unknown): void {
   change.takenRuns[1] = change.last
 }
 
-/** Makes the delta of a change, with its link in the writer's chain, and the next version. */
+/** Hashes the change (see `chain.ts`), and builds its delta and the next replica. */
 function seal<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,

@@ -1,4 +1,4 @@
-/** Answers a peer's `seen` from the log, from saved deltas or from the state. */
+/** Finds the changes that a peer is missing, from the log, from saved deltas or from the state. */
 
 import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../clocks/causal-context'
 import { isCounter } from '../clocks/dot'

@@ -1,9 +1,9 @@
 /**
- * The verb that drops what is kept only for changes that may still arrive, once none can.
+ * Garbage collection of data that only concurrent changes could need.
  *
- * A compaction is a change like any other: it takes a dot, and its delta names what goes. So the state stays a function
- * of the dots seen, and a replica that never compacts, or comes back after years, merges it like any removal. Left out:
- * what is stable. That is for whoever knows the members, see `matrix-clock.ts`.
+ * A compaction is an ordinary change whose delta lists what it removes. So the state still depends only on the changes
+ * seen, and even a replica that was offline for years can merge it. The caller decides which changes are stable, see
+ * `clocks/matrix-clock.ts`.
  */
 
 import { contextOf, emptyContext, prefixOf } from '../clocks/causal-context'
@@ -59,7 +59,7 @@ export function compact<T extends AnyCrdt>(
   const drop = (scope: Scope<State<T>>): void => {
     const state = scope.read()
     const kept = type.compact(state, contextOf(stable)) as State<T>
-    // The delta that leads a reader who has seen the same from the one to the other: what goes, as removals.
+    // Both states have seen the same changes, so their diff consists only of removals.
     const gap = { claimed: emptyContext(), resend: false, seenByNewer: seen, seenByOlder: seen }
     if (kept !== state) scope.emit(type.since(kept, state, gap) as State<T>)
   }

@@ -14,7 +14,7 @@ import { memoByIdentity } from '../core/base/memo'
 import type { AnyCrdt } from '../types/contract'
 
 /**
- * The shared object. Spreading and freezing keep it, and a copy of it tells what happened to stored bytes:
+ * The shared object. It survives spreading and freezing. A copy of it reveals what happened to stored bytes:
  *
  * - A structured clone keeps `keepsBytes`, and JSON drops it.
  * - JSON of the original is a number. JSON of a clone is an object, and its bytes look like `{ 0: 1, 1: 255 }`.
@@ -23,7 +23,7 @@ export const origin: object = /* @__PURE__ */ Object.defineProperty({ keepsBytes
   value: () => 1,
 })
 
-/** A value that can tell if it is a copy. */
+/** A value whose copies can be detected. */
 interface Marked {
   /** Differs from the shared `origin` in a copy. @internal */
   readonly origin?: object

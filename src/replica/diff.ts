@@ -1,7 +1,4 @@
-/**
- * What one version has and another lacks: from two versions at hand, or from a version and what a reader says it has
- * seen.
- */
+/** Computes the delta between two versions, or between a version and the changes that a peer has seen. */
 
 import {
   type CausalContext,
@@ -39,7 +36,7 @@ export interface Changes<T extends AnyCrdt> {
   readonly delta: Delta<T>
 }
 
-/** The part of `changesSince` that uses the log or the type's history. Stores have other ways to avoid a snapshot. */
+/** The part of `changesSince` that uses the log or the type's history. Stores avoid snapshots by other means. */
 export function loggedChanges<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
@@ -57,8 +54,8 @@ export function loggedChanges<T extends AnyCrdt>(
 }
 
 /**
- * The dots that a diff counts as seen: of each run of `newer` that `older` does not have wholly, what lies above the
- * part that `older` has from the start. It ends where the run ends, since only there the chain's hash is known.
+ * Returns the dots that a diff covers: each run of `newer` that `older` lacks in part, minus the gapless prefix of
+ * `older`. Each range extends to the end of its run, because the chain hash is only known there.
  */
 function claim(newer: CausalContext, older: CausalContext): CausalContext {
   return mapDifferentReplicas(newer, older, (runs, known = []) => {

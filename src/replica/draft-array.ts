@@ -68,8 +68,8 @@ export function traceIn(
 ): (index: number) => Trace {
   const part = finished as ArrayPart
   const { view, viewLength, cells, assigned } = part
-  // A number that equals another one has not moved, as after `votes[0]++` and `votes[1]++`, unless numbers were only
-  // swapped.
+  // After `votes[0]++` and `votes[1]++`, a number may equal another by chance. So assigned numbers count as edits in
+  // place, unless they were only reordered.
   const slots = [...assigned].filter(slot => typeof view[slot] === 'number')
   const sorted = (numberAt: (slot: number) => unknown): string => slots.map(numberAt).sort().join()
   const isCounted = !part.isReordered && sorted(slot => view[slot]) !== sorted(slot => cells.get(slot))
@@ -144,7 +144,7 @@ function clamp(value: unknown, least: number, most: number): number {
   return Math.min(Math.max(Math.trunc(Number(value)) || 0, least), most)
 }
 
-/** The methods of arrays that would move every later item. All others work through the traps. */
+/** The array methods that would shift every later item. All other methods work through the traps. */
 const shifting: Readonly<Record<string, (part: ArrayPart, args: Items) => unknown>> = {
   splice(part, args) {
     const start = clamp(args[0], -part.length, part.length)
@@ -185,7 +185,7 @@ const methods: Methods<ArrayPart> = {
       const kept = Math.min(length, this.length)
       replace(this, kept, this.length - kept, length - kept)
     }
-    // As in any array, a number that is no index, such as -1, makes no item.
+    // As in any array, assigning to a number that is not an index, such as -1, adds no item.
     else return !Number.isNaN(Number.parseInt(String(key), 10))
     return true
   },

@@ -1,15 +1,13 @@
 /**
- * What Immer's `original` and `current` show of a view: the view, with a read-only `Map` or `Set` for each map or set
- * in it.
- *
- * Maps and sets are not copied: they read from the view.
+ * The base of a view is what Immer's `original` and `current` see. It is the view with each map or set wrapped in a
+ * read-only `Map` or `Set`, without copying its entries.
  */
 
 import { sourceOf, withSource } from '../types/view-source'
 import { isKeyedView, keyedPart } from './draft-keyed'
 import { readOnly } from './draft-part'
 
-/** Immer tells by identity what was touched, so a view has the same base at each look. */
+/** Immer detects changes by identity, so a view must always have the same base. */
 const bases = /* @__PURE__ */ new WeakMap<object, object>()
 
 /** Returns the base of a view, if one was made. */

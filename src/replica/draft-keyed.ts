@@ -20,14 +20,14 @@ import {
 /** The view of a map or, without `get`, of a set. */
 type KeyedView = Pick<ReadonlyMap<unknown, unknown>, 'has' | 'entries' | 'size'> & { get?(key: unknown): unknown }
 
-/** Whether a view is that of a map or set. No other view holds a function under this name. */
+/** Returns true for the view of a map or set. No other view has a `has` method. */
 export function isKeyedView(view: object): view is KeyedView {
   return typeof (view as Partial<KeyedView>).has === 'function'
 }
 
-/** What differs from the view. */
+/** The differences from the view. */
 interface Overlay {
-  /** What was written under a key, or the draft of its value. */
+  /** For each touched key, the assigned value or the draft of its value. */
   readonly cells: Map<unknown, unknown>
   /** The keys of the view that were deleted, also if they were added again. */
   readonly removed: Set<unknown>
@@ -91,7 +91,7 @@ function* iterate(part: KeyedPart, itemOf: (key: unknown, own?: unknown) => unkn
   for (const key of part.added) yield itemOf(key)
 }
 
-/** Only the set of a custom type has elements that are objects. The draft of such an element stands for it. */
+/** Only a custom set can have objects as elements. The draft of such an element is accepted in place of it. */
 function keyOf(part: KeyedPart, key: unknown): unknown {
   const child = part.view.get ? undefined : (key as { [partKey]?: Part } | undefined)?.[partKey]
   return child?.parent === part ? child.key : key

@@ -86,7 +86,7 @@ const methods: Methods<ObjectPart> = {
     later(() => {
       for (const key of Object.keys(copy)) if (copy[key] !== this.view[key]) copy[key] = resolve(copy[key])
     })
-    // An edited record keeps the fields that it carries for other versions.
+    // An edited struct keeps its hidden fields of other schema versions.
     return withSource(copy, sourceOf(this.view))
   },
 }

@@ -1,7 +1,7 @@
 /**
- * What the drafts of objects, arrays, maps and sets share.
+ * The common code of drafts, and the draft of a plain object.
  *
- * A draft reads from a view and records what the recipe writes. The draft of a child is made when the recipe reads it.
+ * A draft reads from a view and records what the recipe writes. The draft of a child is created on first read.
  */
 
 import type { Scalar } from '../core/collections/key'
@@ -15,7 +15,7 @@ export const partKey: unique symbol = /* @__PURE__ */ Symbol('part')
 /** One run of a recipe. */
 export interface Session {
   isOpen: boolean
-  /** Returns what the recipe gets for `value`, which stands at `key` of a part, where the view has `own`. */
+  /** Returns `value` or a draft of it. `own` is the original value at `key` in the parent's view. */
   open(parent: Part, key: unknown, value: unknown, own: unknown): unknown
   /** The records whose keys the recipe has listed, as a spread does. */
   readonly copied?: Set<Part>
@@ -28,11 +28,11 @@ export interface Part<View = object> {
   readonly session: Session
   readonly view: View
   readonly parent: Part | undefined
-  /** Where the parent's view has this view. */
+  /** The key of this view in the parent's view. */
   readonly key: unknown
-  /** What the recipe holds. */
+  /** The object that the recipe receives. */
   draft: object
-  /** Whether the recipe has written to this part or below it. */
+  /** True if the recipe has written to this part or a descendant. */
   isModified: boolean
   /**
    * Returns the next value. It is complete once `later` has run its tasks, which keeps cycles and deep values off the
@@ -46,7 +46,7 @@ export interface Part<View = object> {
 /** Returns a value with the results in place of its drafts. `holder` has the value at `key`. */
 export type Resolve = (value: unknown, holder?: object, key?: unknown) => unknown
 
-/** Where a part stands. */
+/** The position of a part in the tree of drafts. */
 export type Origin = Pick<Part, 'session' | 'parent' | 'key'>
 
 /** Returns the origin of a collection that can only be read. `shown` converts its values. */

@@ -100,7 +100,7 @@ export function draftView<Result>(
   const given = root === undefined ? view : root.draft
   let next: unknown
   try {
-    // Within a producer, Immer does not freeze the results of others, which the recipe may assign and edit further.
+    // Inside a producer, Immer does not freeze the results of nested producers, so the recipe can still edit those.
     immer().produce(outer, (own: { isModified?: true }) => {
       const result = recipe(given as never)
       if (typeof (result as { then?: unknown } | undefined)?.then === 'function')
@@ -145,7 +145,7 @@ function partOf(view: unknown, origin: Origin): Part | undefined {
   return isDraftable(view) ? objectPart(view, origin) : undefined
 }
 
-/** What the recipe has assigned is its own and gets no draft, unless it is what the view has there. */
+/** A value that the recipe has assigned gets no draft, unless it is the original value. */
 function open(this: Run, parent: Part, key: unknown, value: unknown, own: unknown): unknown {
   if (typeof value !== 'object' || (value !== own && value !== knownBase(own))) return value
   return partOf(own, { session: this, parent, key })?.draft ?? value

@@ -23,7 +23,7 @@ export function encode<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array 
   return encodeWith(byteWriter, type, delta)
 }
 
-/** The same with little packing, where nothing else happens meanwhile. */
+/** Like `encode`, with faster and weaker compression, for callers that must not block the thread. */
 export function encodeQuickly<T extends AnyCrdt>(type: T, delta: Delta<T>): Uint8Array {
   return encodeWith(quickWriter, type, delta)
 }
@@ -71,7 +71,7 @@ interface Past {
   readonly marks: readonly Mark[]
 }
 
-/** Writes what the frame holds. */
+/** Writes the body of a message. */
 export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: Delta<T>): void {
   const { ids, values } = delta.seen
   const chains = delta.chains.values
@@ -93,8 +93,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     let last: Mark = { counter: 0, hash: 0, stamp: 0 }
     writer.list(marks, mark =>
       writer.tuple(() => {
-        // The format needs ascending stamps. A merge can bring others, if a server has replaced some of a writer's
-        // stamps.
+        // The format needs ascending stamps. A merge can break that order if a server has replaced some stamps.
         const stamp = mark.stamp > last.stamp ? mark.stamp : replacementStamp(last.stamp + 1)
         writer.after(last.counter, mark.counter)
         writer.uint(mark.hash)
@@ -135,7 +134,7 @@ function readPast(reader: Reader, id: ReplicaId): Past {
       return mark
     }),
   )
-  // Most writers have one run, and its end as their only mark.
+  // Fast path: most writers have one run, with a single mark at its end.
   if (runs.length === 2 && marks.length === 1 && last.counter === runs[1]) return { runs, marks }
   const ends = new Set(marks.map(mark => mark.counter))
   if (retain(id, marks, runs).length !== marks.length || runs.some((to, i) => i % 2 === 1 && !ends.has(to))) {
@@ -144,7 +143,7 @@ function readPast(reader: Reader, id: ReplicaId): Past {
   return { runs, marks }
 }
 
-/** Throws if a writer that has no named form has met carried fields. */
+/** Throws if the state had fields of another schema version, which this output format cannot represent. */
 export function refuseCarried({ needsForm }: Writer): void {
   if (needsForm) throw new InvariantError('schema', 'This data has fields of another schema version. Use encode().')
 }

@@ -138,7 +138,7 @@ export function record<T extends AnyCrdt>(
   return makeHistory([...kept, next].slice(-groupsMax), [], groupsMax, restored)
 }
 
-/** Makes a group; all are made here, so that they share a hidden class. */
+/** All groups are created here, so that they share a hidden class. */
 export function makeGroup<T extends AnyCrdt>(
   steps: readonly UndoStep<T>[],
   group: string | undefined,
@@ -147,7 +147,6 @@ export function makeGroup<T extends AnyCrdt>(
   return { steps, group, now }
 }
 
-/** Makes a history; as for groups. */
 export function makeHistory<T extends AnyCrdt>(
   undos: readonly UndoGroup<T>[],
   redos: readonly UndoGroup<T>[],
@@ -171,7 +170,7 @@ export function usableHistory<T extends AnyCrdt>(type: T, history: UndoHistory<T
   return makeHistory(undos.map(rebuiltGroup), redos.map(rebuiltGroup), groupsMax, restored)
 }
 
-/** A change of the very state that the last one left goes on with it: what was in between need not come back. */
+/** Extends the last step if the new one starts at its end state, because undo never needs the state in between. */
 function addStep<T extends AnyCrdt>(steps: readonly UndoStep<T>[], step: UndoStep<T>): readonly UndoStep<T>[] {
   const last = steps.at(-1)
   if (last === undefined || last.after !== step.before) return [...steps, step]

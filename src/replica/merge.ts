@@ -1,6 +1,4 @@
-/**
- * The verb that brings together: replicas, deltas, groups of deltas, in any order, any number of times.
- */
+/** Merges replicas and deltas. Order and duplicates do not matter. */
 import {
   type CausalContext,
   contextLeq,
@@ -43,7 +41,7 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>,
   const ahead = aheadOf(target, source, seen)
   const stamp = Math.max(target.stamp, source.stamp)
   if (!('id' in target)) return makeDelta<T>(names, seen, ahead, chains, stamp, state)
-  // A state that overlaps is not logged: sent on, it would be a state again.
+  // An overlapping snapshot is not logged, because forwarding it would send a whole snapshot again.
   const log = isNews || source.names ? logAfter(type, state, target.log, source) : target.log
   return makeReplica<T>(target.id, seen, ahead, chains, stamp, state, log)
 }
@@ -66,17 +64,17 @@ function runsAfter(target: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): Ru
   return runs?.[runs.length - 1] === before.counter ? uniteRuns(runs, added) : undefined
 }
 
-/** What both sides remove and have not seen. */
+/** Returns the dots that either version removes, and whose writes are still missing after the merge. */
 function aheadOf(target: Delta<AnyCrdt>, source: Delta<AnyCrdt>, seen: CausalContext): CausalContext {
   if (target.ahead.ids.length === 0 && contextLeq(source.ahead, seen)) return target.ahead
-  // What a replica has seen is not ahead of it.
+  // A replica's `ahead` already excludes its own `seen`.
   const waiting = subtractContexts(target.ahead, 'id' in target ? source.seen : seen)
   return joinContexts(waiting, subtractContexts(source.ahead, seen))
 }
 
-/** What a side has seen, as far as it matters to what only the other side holds. */
+/** Returns the context that the join needs for one operand. An empty context lets it skip the other operand's keys. */
 function seenFor(side: Delta<AnyCrdt>, other: Delta<AnyCrdt>, isNews: boolean): Seen {
   if (side.names) return namedSeen(side.seen)
-  // Absence removes only what was seen: a side that has seen no dot of the other's, live or gone, removes nothing.
+  // A version that has seen none of the other's writes or tombstones cannot remove any of them.
   return isNews && contextsDisjoint(other.ahead, side.seen) ? emptyContext() : side.seen
 }

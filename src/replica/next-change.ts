@@ -1,8 +1,8 @@
 /**
- * The next change of a writer in few bytes: what it does, and by how much its counter and stamp have grown.
+ * A compact encoding of a writer's next change: its content, and the increase of its counter and stamp.
  *
- * Its header and its place in the chain follow from the change before it, which the reader has. Left out: how both
- * sides know which change that is (`stream.ts`, `node/sync/brief.ts`).
+ * The receiver derives the header and the chain hash from the previous change. Callers such as `stream.ts` must agree
+ * on which change that is.
  */
 import { rangeContext, subtractContexts } from '../clocks/causal-context'
 import { counterMax } from '../clocks/dot'
@@ -23,10 +23,7 @@ export interface NextChange {
   readonly mark: Mark
 }
 
-/**
- * Which change a delta is, if it is a single one that follows another; undefined for a first one and for several as
- * one.
- */
+/** Returns undefined unless the delta is exactly one change, and not its writer's first. */
 export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange | undefined {
   const { names, seen, chains, state } = delta
   if (!names || countReplicas(seen) !== 1) return undefined
@@ -38,7 +35,7 @@ export function nextChangeOf(type: AnyCrdt, delta: Delta<AnyCrdt>): NextChange |
   const runs = seen.values[0] as readonly number[]
   const isNext =
     runs.length === 2 && runs[0] === before.counter + 1 && runs[1] === mark.counter && mark.stamp > before.stamp
-  // The hash of several changes does not follow from their join.
+  // The hash differs if the delta is a merge of several changes.
   return isNext && hashChange(type, before.hash, mark.counter, mark.stamp, state).hash() === mark.hash
     ? { id, before, mark }
     : undefined

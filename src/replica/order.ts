@@ -1,6 +1,4 @@
-/**
- * How two versions stand to each other: by what they have seen, since a state is a function of that.
- */
+/** Compares versions by the changes that they have seen, which determine their states. */
 import { contextLeq } from '../clocks/causal-context'
 import type { AnyCrdt } from '../types/contract'
 import type { Delta } from './replica'

@@ -1,8 +1,7 @@
 /**
- * Where the bytes of a version go, so that growth of metadata can be seen and tested for.
+ * Breaks down the encoded size of a version, so that tests can detect growing metadata.
  *
- * The version is written by the byte writer itself, and its length is looked at before and after each key and value:
- * the numbers follow the format without knowing it.
+ * It runs the real byte writer and reads its length around each key and value, so it does not depend on the format.
  */
 import { byteWriter } from '../codec/byte-writer'
 import { seal } from '../codec/envelope'
@@ -62,7 +61,7 @@ function measure<T extends AnyCrdt>(type: T, form: T, version: Delta<T>): Overhe
   const counted =
     <Args extends unknown[]>(write: (...args: Args) => void) =>
     (...args: Args): void => {
-      // One of them may be written by another.
+      // These methods may call each other. Count only the outermost call.
       const isOuter = !isCounting
       const before = isOuter ? length() : 0
       isCounting = true

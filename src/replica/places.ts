@@ -128,7 +128,7 @@ function sequenceIn<T extends AnyCrdt>(type: T, version: Delta<T>, path: Path, i
   for (const step of path) {
     const [parent, state]: readonly [AnyCrdt, unknown] = part
     const found: typeof part | undefined = reasonsOf(parent).part?.(state, step)
-    // A key that is not there holds nothing yet; a struct has all its fields.
+    // A missing map key counts as an empty sequence. A missing struct field is an error.
     if (found === undefined && !isStruct(parent) && parent.children.length > 0) return emptyState()
     if (found === undefined) throw notThere(isText, path, 'nothing')
     part = found

@@ -32,7 +32,7 @@ export function presentSince<T extends Storable>(
   version: { readonly state: PresenceState<T> },
   sinceMs: number,
 ): ReadonlyMap<ReplicaId, T> {
-  // A bare `{ state }` cannot tell if it is a copy.
+  // A bare `{ state }` has no `origin`, so copies cannot be detected.
   const { state } = 'seen' in version ? usable(type, version) : version
   const since = firstStamp(sinceMs)
   let oldest: DotEntry<T> | undefined

@@ -49,7 +49,7 @@ export function reconcile<T extends AnyCrdt>(
   return changeInScope(type, replica, scope => reconcileIn(type, scope, next, importHints(options)), options)
 }
 
-/** What is known about a next value. */
+/** Optional knowledge about how the next value relates to the current one. */
 export type ReconcileHints = Pick<ReconcileOptions, 'key'> &
   Pick<KeyOf, 'changed' | 'origins' | 'restoreBytes'> &
   PieceHint
@@ -67,7 +67,7 @@ export function reconcileIn(
   { key, ...hints }: ReconcileHints,
   path: (string | number)[] = [],
 ): void {
-  // Arrays in which no field is named have no keys, and are refused.
+  // Without the `key` option, items have no key, so an array is rejected as the value of a map.
   const read = (item: unknown): unknown =>
     typeof key === 'function'
       ? key(item)

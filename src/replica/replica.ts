@@ -64,13 +64,13 @@ export function makeReplica<T extends AnyCrdt>(
   return { seen, ahead, chains, names: false, stamp, state, origin, id, log }
 }
 
-/** What a version holds, in the hands of a writer. */
+/** Turns a version into a replica that writes under `id`. */
 export function replicaOf<T extends AnyCrdt>(id: ReplicaId, version: Delta<T>, log: DeltaLog<Delta<T>>): Replica<T> {
   const { seen, ahead, chains, stamp, state } = version
   return makeReplica<T>(id, seen, ahead, chains, stamp, state as State<T>, log)
 }
 
-/** What a version holds, without the writer and the log that a replica has. */
+/** Returns a version without a replica's id and log. */
 export function deltaOf<T extends AnyCrdt>(version: Delta<T>): Delta<T> {
   const { names, seen, ahead, chains, stamp, state } = version
   return makeDelta<T>(names, seen, ahead, chains, stamp, state as State<T>)
@@ -81,7 +81,7 @@ export function withoutHistory<T extends AnyCrdt>(type: T, version: Delta<T>): D
   return deltaOf({ ...version, state: (type.withoutHistory?.(version.state) ?? version.state) as State<T> })
 }
 
-/** The log after a delta that led to `state`: types that remember their whole past themselves need none. */
+/** Adds a delta to the log, unless the resulting `state` keeps its full history itself. */
 export function logAfter<T extends AnyCrdt>(
   type: T,
   state: State<T>,
@@ -127,11 +127,9 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
   )
 }
 
-// The latest deltas that a replica made or merged, for `changesSince`: between 512 and 1,024 of them.
+// The log keeps the last 512 to 1,024 deltas for `changesSince`. A peer that needs older ones may get a snapshot.
 //
-// Two generations of a linked list, newest first. Prepending shares everything with older versions; when the young
-// generation is full it becomes the old one, and what was old is let go. Left out: anything older, for which a reader
-// is sent the state.
+// It has two generations of a linked list, which versions share. When the young one is full, it replaces the old one.
 
 /** A linked list of deltas, newest first. `null` is the empty list. */
 export interface DeltaLink<Delta> {
@@ -149,12 +147,11 @@ export interface DeltaLog<Delta> {
 const generation = 512
 const none: DeltaLog<never> = { young: null, length: 0, old: null }
 
-/** The log without deltas. */
 export function emptyDeltaLog<Delta>(): DeltaLog<Delta> {
   return none
 }
 
-/** The log with one delta more. O(1). */
+/** O(1). */
 export function logDelta<Delta>(log: DeltaLog<Delta>, delta: Delta): DeltaLog<Delta> {
   const isFull = log.length === generation
   return {

@@ -33,7 +33,10 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
     if (entry.stamp > limit) return { ...entry, stamp }
     return time > limit ? { ...entry, time: stamp } : entry
   }
-  /** The fields of all records, in the order of writing. Records are written by name, so that carried fields return. */
+  /**
+   * The fields of all structs, in writing order. Structs are written by name, to keep the fields of other schema
+   * versions.
+   */
   const fields: CarriedField[] = []
   let at = 0
 
@@ -61,7 +64,7 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
       const carried: CarriedField[] = []
       reader.list(() => {
         const field = fields[at++] as CarriedField
-        // The first use of a field has its name and outline.
+        // Skip the name and type that follow the first use of a field (see `types/named-fields.ts`).
         if (reader.uint() < 2) for (let i = 0; i < 2; i++) reader.value()
         const part: unknown = field.type.read(reader)
         if (isCarriedField(field)) carried.push(field.withState(part))

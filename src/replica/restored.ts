@@ -25,20 +25,18 @@ export interface RestoredDots {
   readonly old: Champ<string, RestoredDot>
 }
 
-/** Which way a change is crossed. */
 export type Direction = 'undo' | 'redo'
 
 /** How many dots a generation holds. */
 const generation = 0x4000
 
-/** Nothing was brought back. */
 export function noneRestored(): RestoredDots {
   return { young: emptyChamp(), old: emptyChamp() }
 }
 
-/** The dot under which the write of a dot stands, if it does; the dot itself when it was never brought back. */
+/** Returns the current dot of a write, or `dot` itself if the write was never restored. */
 export function restoredAs(dots: RestoredDots, dot: Dot): Dot {
-  // A name that was kept leads to the dot that came next, and so on.
+  // A kept alias may point to a dot that was restored again, so follow the chain.
   for (let at = dot; ; ) {
     const now = find(dots, at)?.now
     if (now === undefined || (now.id === at.id && now.counter === at.counter)) return at
@@ -47,7 +45,8 @@ export function restoredAs(dots: RestoredDots, dot: Dot): Dot {
 }
 
 /**
- * The map after a change was crossed that brought the write of `from` back under `to`; `keeps` all its names. O(log n).
+ * Records that an undo or redo restored the write `from` as `to`. With `keeps`, all earlier aliases stay valid. O(log
+ * n).
  */
 export function noteRestored(
   dots: RestoredDots,

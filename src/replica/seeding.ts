@@ -1,6 +1,4 @@
-/**
- * The interface to initial content. Types bring its code along (`initial/`), so other programs do not ship it.
- */
+/** The interface to initial content, whose code only programs that use `withInitial` bundle. */
 
 import type { AnyCrdt } from '../types/contract'
 import type { Delta, Replica } from './replica'
@@ -14,7 +12,7 @@ export interface Seed {
 
 type Changed<T extends AnyCrdt> = readonly [Replica<T>, Delta<T>]
 
-/** The functions behind `Crdt.seeding`. */
+/** The functions behind `Crdt.seeding`. `withInitial` supplies them, so other programs do not bundle them. */
 export interface Seeding extends NonNullable<AnyCrdt['seeding']> {
   seeds(type: AnyCrdt): readonly Seed[]
   /** Makes a change on top of the initial content. Its delta includes the seeds of the fields that it edits first. */

@@ -1,7 +1,8 @@
 /**
- * Rewrites pending changes after a rejection. They keep their dots and chain hashes. See docs/internals/crdt.md.
+ * Rewrites pending changes after a server has rejected one. They keep their dots (write ids) and chain hashes.
  *
- * Load this file lazily: it imports the code of all types.
+ * A rejected change becomes a blank, which has no visible content. A seed is the change that writes a field's initial
+ * content. See docs/internals/crdt.md. Load this file lazily: it imports the code of all types.
  */
 
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'

@@ -1,8 +1,7 @@
 /**
- * Lists the dots that a state still holds, so that `stored-changes.ts` can tell which writes were removed.
+ * Lists the dots (write ids) that a state still holds, so that `changes-since.ts` can infer which writes were removed.
  *
- * Like the facets, this is outside the descriptors so that stores do not bundle it. A type that is not listed here is
- * opaque.
+ * This is separate from the types so that stores do not bundle it. A type that is not listed here is opaque.
  */
 import { type CollectedDots, collectDot } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
@@ -14,13 +13,13 @@ import type { Content } from '../types/sequences/span'
 import { eachSpan } from '../types/sequences/span-tree'
 import type { SequenceState } from '../types/sequences/state'
 
-/** The dots of a state, by what they say about past changes. */
+/** The dots of a state, grouped by what they reveal about past changes. */
 export interface StateDots {
   /** The dots that occur in the state. */
   held: CollectedDots
   /** Dots that occur, but whose content was removed by a change that the state does not name. */
   cleared: CollectedDots
-  /** The dots of each row that uses one dot in several places. One use can be removed while another stays. */
+  /** The dots of each row that uses a dot more than once. One use can be removed while another stays. */
   readonly rows: CollectedDots[]
   /** True if the type removes dots without a trace, so that a dot that does not occur may have been removed. */
   forgets: boolean

@@ -1,9 +1,9 @@
 /**
- * Recovers the changes that a peer lacks from a state alone, without a log.
+ * The functions below recover missing changes from a state alone, without a log.
  *
- * A state does not record which change removed a write. A delta that counts a change as seen must still have all of its
- * removals, and no others, or replicas that merge it diverge. So the result is always the exact join of some changes,
- * found in one of two ways. docs/internals/replica.md has the reasoning.
+ * A state does not record which change removed a write. But a delta that covers a change must have exactly its
+ * removals, or replicas diverge. So the result is always the exact join of some changes. docs/internals/replica.md
+ * explains both methods.
  */
 import {
   type CausalContext,
@@ -57,8 +57,8 @@ function contentOf<T extends AnyCrdt>(type: T, { state, seen }: Delta<T>, claime
 }
 
 /**
- * Returns the missing dots, the removed dots, and the dots of every change that may have removed one. A delta that has
- * seen these and holds their remaining content says exactly what those changes did.
+ * Returns the missing dots, the removed dots, and the dots of every change that may have removed one. A delta with
+ * these dots and their remaining content has exactly the effect of those changes.
  */
 function dotsToSend(
   type: AnyCrdt,

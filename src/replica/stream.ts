@@ -84,7 +84,7 @@ export function encodeNext<T extends AnyCrdt>(
   return bytes ? [bytes, after(stream, stream.ids, delta, stream.buffer)] : encodeAny(type, stream, own, next)
 }
 
-/** The lane for one edit of a text, by one of the first 127 writers of the stream. */
+/** Fast path for one edit of a text, by one of the first 127 writers of the stream. */
 function editBytes(
   type: AnyCrdt,
   { ids }: DeltaStream,
@@ -104,7 +104,7 @@ function encodeAny(
   delta: Delta<AnyCrdt>,
   next: NextChange | undefined,
 ): readonly [Uint8Array, DeltaStream] {
-  // Packing a paste thoroughly would take longer than hundreds of keystrokes. A whole state is worth it.
+  // Thorough compression of a paste would take longer than hundreds of keystrokes. Only a snapshot is worth it.
   const writer = byteWriter(stream.ids, stream.buffer, 0, delta.names)
   if (!stream.isOpen) {
     writer.uint(magic)
@@ -122,7 +122,9 @@ function encodeAny(
   return [writer.copy(), after(stream, writer.ids(), delta, writer.buffer())]
 }
 
-/** Whether a delta is the next change of a writer of the stream, so that the other end can tell its header. */
+/**
+ * Returns the change if it directly follows its writer's last one on this stream, so that the header can be omitted.
+ */
 function nextOf(type: AnyCrdt, stream: DeltaStream, delta: Delta<AnyCrdt>): NextChange | undefined {
   const known = countReplicas(delta.seen) === 1 && getOf(stream.marks, delta.seen.ids[0] as ReplicaId)
   const next = known ? nextChangeOf(type, delta) : undefined
@@ -174,7 +176,7 @@ export function decodeNext<T extends AnyCrdt>(
   return edit ? [edit, after(stream, stream.ids, edit, undefined)] : decodeAny(type, stream, bytes, limits)
 }
 
-/** The lane for one edit of a text, by one of the first 127 writers of the stream. */
+/** Fast path for one edit of a text, by one of the first 127 writers of the stream. */
 function nextEdit<T extends AnyCrdt>(
   type: T,
   stream: DeltaStream,

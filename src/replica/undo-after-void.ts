@@ -1,5 +1,5 @@
 /**
- * Finds the changes whose undo would bring back a rejected change, such as the removal of a row that has a rejected
+ * Finds the changes whose undo would restore a rejected ("void") change, such as deleting a row that has a rejected
  * edit.
  *
  * Load this file lazily: it imports the undo code of all types.
@@ -27,9 +27,9 @@ type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]
 const noneRestored: Restored = { find: dot => dot, note: () => undefined }
 
 /**
- * Returns true if an undo gives another value for a change as it was made than for its rebased form.
+ * Returns true if undoing a change has a different result before and after the change was rebased.
  *
- * An undo history holds the versions in `was`, which have the rejected changes. Running both undos works for every
+ * An undo history holds the versions in `was`, which include the rejected changes. Running both undos works for every
  * type.
  *
  * @param isAffected True if the change needed a rebase, or removes dots of a rejected one.
@@ -49,7 +49,7 @@ export function undoRevealsVoid(
     const replica = replicaOf<AnyCrdt>(authorOf(change), { ...now[1], state: nowAfter }, emptyDeltaLog())
     const undo = (before: unknown, after: unknown) =>
       changeInScope(field, replica, scope => facetsOf(field).inverse(scope, before, after, noneRestored), {})
-    // A type without facets has no undo.
+    // A custom type may not support undo.
     attempt(() => {
       const [asMade, madeDelta] = undo(wasBefore, wasAfter)
       const [asRebased, rebasedDelta] = undo(nowBefore, nowAfter)
@@ -83,7 +83,7 @@ function hashOf(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
   return writer.hash()
 }
 
-/** Also compares carried fields, so that a server of another schema version decides like its client. */
+/** Also compares the fields of other schema versions, so that a server and a client with different schemas agree. */
 function sameInAllVersions(type: AnyCrdt, a: unknown, b: unknown): boolean {
   if (!showsSame(type, a, b)) return false
   const [ours, theirs] = [hiddenIn(type.view(a)), hiddenIn(type.view(b))]

@@ -87,7 +87,7 @@ export function redo<T extends AnyCrdt>(
   return cross(type, replica, history, 'redo', options)
 }
 
-/** Undoes the newest groups of one side until the view changes, and puts the undoing on the other side as one group. */
+/** Reverts groups from one stack until the view changes, and pushes the result onto the other stack as one group. */
 function cross<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,

@@ -1,8 +1,7 @@
 /**
- * The public verbs that stores also use. Each repairs arguments that are copies (`copies.ts`), and calls the function
- * of the same name.
+ * The public functions on replicas. They repair arguments that were cloned (`copies.ts`) before they use them.
  *
- * A store makes all its versions itself. It calls those functions directly, so a page does not load the repair.
+ * A store creates all its versions itself and calls the underlying functions, so a page does not load the repair.
  */
 
 import type { Scalar } from '../core/collections/key'
@@ -92,7 +91,7 @@ export function change<T extends AnyCrdt>(
     : changeInScope(type, replica, inScope(type, recipe), options)
 }
 
-/** The same for what works on the scope itself. */
+/** Like `change`, but the callback receives the scope instead of the mutators. */
 export function changeInScope<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,

@@ -1,9 +1,8 @@
 /**
- * A counter that never falls below a bound, although replicas count down without asking each other.
+ * A counter that never falls below a bound, although replicas decrement without coordination.
  *
- * What stands above the bound is divided into *rights* to decrement. A replica spends only rights that it holds, and
- * can transfer them, so no two replicas spend the same ones. Left out: asking others for rights, which is up to the
- * application.
+ * The amount above the bound is divided into quotas, called rights. A replica spends or transfers only its own rights,
+ * so none is spent twice. Requesting rights from other replicas is up to the application.
  */
 
 import { counterMax } from '../clocks/dot'
@@ -130,10 +129,13 @@ export function boundedCounter(min = 0): BoundedCounter {
   }
 }
 
-/** O(log w) for a version after one that was read. With hundreds of writers, `rights` is computed on its first read. */
+/**
+ * O(log w) for w writers if the previous version was read. With hundreds of writers, `rights` is computed on first
+ * read.
+ */
 function valueOfRows(state: BoundedCounterState, min: number): BoundedCounterValue {
   const { granted, used } = totalOf(state)
-  // Beyond exact numbers the order of addition matters, and it must be the same everywhere.
+  // Beyond safe integers, the order of addition matters, and it must be the same on every replica.
   if (!isLargeMap(state) || Math.abs(min) + granted + used > Number.MAX_SAFE_INTEGER) return wholeValue(state, min)
   const whole = once(() => wholeValue(state, min))
   return Object.freeze({
@@ -178,7 +180,7 @@ function editOf(scope: Scope<BoundedCounterState>): BoundedCounterEdit {
         ...own,
         given: setOf(own.given, id, sumOf(getOf(own.given, id) ?? 0, amount)),
       })
-      // What a replica gives itself it holds already.
+      // A transfer to the replica itself writes nothing.
       return spend(amount, id === scope.writer ? undefined : give)
     },
   }
@@ -191,8 +193,8 @@ function laterRow(a: BoundedCounterRow, b: BoundedCounterRow): BoundedCounterRow
 }
 
 /**
- * Writes the writer's next row, with those of its givers. It needs them even with enough own increments, in case one is
- * rejected.
+ * Emits the writer's next row, and the rows of the replicas that gave it rights. It needs those even if its own
+ * increments suffice, because one of them may be rejected.
  */
 function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterRow) => BoundedCounterRow): void {
   const { writer } = scope
@@ -202,8 +204,8 @@ function emitRow(scope: Scope<BoundedCounterState>, write: (own: BoundedCounterR
 }
 
 /**
- * The rows that are wanted, and those on which they rest: a row that spends more than its own increments made needs the
- * rows of those who gave it rights. So no delta ever shows a spending without what was spent.
+ * Returns the rows of `writers` and the rows that they depend on. A row that spends more than it created depends on the
+ * replicas that gave it rights. So a delta always includes the rights that it spends.
  */
 export function withBacking(state: BoundedCounterState, writers: readonly ReplicaId[]): BoundedCounterState {
   const wanted = new Set(writers)
@@ -241,7 +243,7 @@ const sumGiven = /* @__PURE__ */ memoByIdentity((given: ReplicaMap<number>) =>
   given.values.reduce((sum, amount) => sum + amount, 0),
 )
 
-/** The rights of a replica without what others gave it. */
+/** Returns a replica's rights, excluding those that it received. */
 function balanceOf(row: BoundedCounterRow): number {
   return row.granted - row.used - sumGiven(row.given)
 }

@@ -1,5 +1,6 @@
 /**
- * Makes carried fields (`carried.ts`). Each one brings the code that merges and writes the record that carries it.
+ * Creates carried fields: struct fields that only another schema version declares (`carried.ts`). Each one provides the
+ * code that merges and encodes its struct.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -73,7 +74,7 @@ const extendedParts = /* @__PURE__ */ memoByIdentity((parts: ProductParts): Prod
     alive: state =>
       parts.alive(state) ||
       carriedIn(parts, state).some(field => field.type.kind === 'causal' && field.type.alive(field.state)),
-    // What may be dropped depends on validators and mark rules, which only a version that declares the field has.
+    // Carried fields are not compacted. That needs their validators and formatting rules, which this version lacks.
     compact: (state, horizon) => complete(parts.compact(own(state), horizon), state, bottom, (_, part) => part),
     since: (newer, older, gap) =>
       complete(parts.since(own(newer), own(older), gap), newer, older, ({ type }, a, b) => type.since(a, b, gap)),

@@ -1,9 +1,9 @@
 /**
- * The fields that a record holds for other versions of the program. They are merged, removed and saved, and no view
- * shows them.
+ * Carried fields: the fields of a struct (record) that only other schema versions declare. They are merged, removed and
+ * saved, but never shown.
  *
- * A record's state has one slot per declared field. If it carries anything, one more slot follows: the carried fields,
- * ascending by name and outline, none of them bottom. docs/internals/schema.md explains why replicas converge.
+ * A record's state has one slot per declared field. One more slot may follow with the non-empty carried fields, sorted
+ * by name and outline (their type, see `outlineOf`). docs/internals/schema.md explains why replicas converge.
  */
 
 import type { Reader, RecordWriter, Writer } from '../codec/format'
@@ -41,7 +41,7 @@ type Slots = Pick<ProductParts, 'bottom'>
 
 const none: readonly never[] = []
 
-/** About what a carried field takes in memory, besides its state. */
+/** The estimated memory of a carried field, excluding its state. */
 const carriedBytes = 96
 const carriedNameMax = 1024
 
@@ -81,7 +81,7 @@ export function writeIfNamed(record: AnyCrdt, writer: Writer, state: ProductStat
   return true
 }
 
-/** The bottoms of the record types that have had a state with carried fields. */
+/** The record types that have ever carried a field, identified by their empty state. */
 const carrying = /* @__PURE__ */ new WeakSet<object>()
 
 /**

@@ -65,7 +65,7 @@ export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Eleme
     kind: 'lattice',
     children: [],
     isKeyed: true,
-    // Lengths say all: with nothing seen on either side, what only one side has is taken over without a look.
+    // Counts need no causal context. With empty contexts, the join keeps unmatched keys without visiting them.
     join: (a, b, _, __, owner) => parts.join(a, b, emptyContext(), emptyContext(), owner),
     since: (newer, older, gap) => parts.since(newer, older, { ...gap, resend: false }),
     view,
@@ -89,11 +89,11 @@ export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Eleme
   }
 }
 
-/** What stands under an element: a number from 1 on, joined by maximum. */
+/** The type stored for each element: a positive count, merged by maximum. */
 export const lengths: Crdt<number, boolean, unknown, 'causal'> = {
   tag: 'causalLength',
   version: 1,
-  // For the dot map, which asks for causal children; the set itself is a lattice, and is never cleared.
+  // `dotMapParts` requires a causal child. The set itself is a lattice, and is never cleared.
   kind: 'causal',
   children: [],
   bottom: 0,

@@ -1,9 +1,8 @@
 /**
- * Read-only facades over a persistent map: a `ReadonlyMap` and a `ReadonlySet`, made in O(1).
+ * Presents a persistent map as a `ReadonlyMap` or `ReadonlySet` (a facade), in O(1).
  *
- * Entries that are kept but not shown (a removal that arrived ahead, a counter's hidden baseline) are skipped; how many
- * are shown is counted on first use and remembered per node, so after a change only the nodes on its path are counted.
- * Iteration is in hash order: the same on every replica with equal content, and not the order of insertion.
+ * Hidden entries, such as tombstones and cleared counters, are skipped. The size is cached per node, so after a change
+ * only one path is recounted. Iteration is in hash order, which is equal on all replicas, not in insertion order.
  */
 
 import { recordOf } from '../codec/value'
@@ -12,31 +11,31 @@ import { memoByIdentity } from '../core/base/memo'
 import { type Champ, champEach, champEntries, champGet, dataLength } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 
-/** How stores appear to a reader. */
+/** Decides which entries are visible, and converts their states to values. */
 export interface Show<Store, Value> {
   shows(store: Store): boolean
   value(store: Store, key: Scalar): Value
 }
 
-/** What a facade stands for, so that a view of it can look at what changed and at nothing else. */
+/** The data behind a facade. Incremental views use it to visit only the changed entries. */
 export interface Behind<Key extends Scalar, Store, Value> {
   readonly map: Champ<Key, Store>
   readonly show: Show<Store, Value>
 }
 
-/** What a facade keeps; its functions are shared, since one is made for every version that is looked at. */
+/** The state of a facade. Its methods are shared, because each version that is read creates a facade. */
 interface Kept<Key extends Scalar, Store, Value> extends Behind<Key, Store, Value> {
   readonly count: (map: Champ<Key, Store>) => number
 }
 type AnyFacade = Facade<Kept<Scalar, unknown, unknown>>
 
-/** The map behind a facade; undefined for everything else. */
+/** Returns the data behind a facade, or undefined for any other object. */
 export function behindView(view: object): Behind<Scalar, unknown, unknown> | undefined {
   const kept = (view as Partial<AnyFacade>)[source]
   return kept !== undefined && 'map' in kept ? kept : undefined
 }
 
-/** The facade maker of maps; one per descriptor, so that what it remembers is per type. */
+/** Creates the `view` function of a map type. Call it once per type, because it holds that type's caches. */
 export function mapView<Key extends Scalar, Store, Value>(
   show: Show<Store, Value>,
   count: (map: Champ<Key, Store>) => number = counter(show),
@@ -44,7 +43,7 @@ export function mapView<Key extends Scalar, Store, Value>(
   return cachedViews(mapFacade, show, count)
 }
 
-/** The facade maker of sets: a map from each element to itself. */
+/** Creates the `view` function of a set type. */
 export function setView<Element extends Scalar, Store>(
   { shows }: Pick<Show<Store, unknown>, 'shows'>,
   count?: (map: Champ<Element, Store>) => number,
@@ -69,7 +68,7 @@ function cachedViews<Key extends Scalar, Store, View>(
   return map => {
     const cached = (map as { [cachedView]?: AnyFacade })[cachedView]
     if (cached?.[source].show === show) return cached as View
-    // Another descriptor came first, the map is the empty one that all share, or the application has frozen it.
+    // The property is unusable if another type has taken it, or if the map is the shared empty one or frozen.
     if (cached || map.size === 0 || !Object.isExtensible(map)) return remembered(map)
     const view = make(map)
     Object.defineProperty(map, cachedView, { value: view })

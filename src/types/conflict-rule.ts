@@ -35,7 +35,8 @@ export function conflictRule(place: string, child: unknown, options: RowOptions 
 }
 
 /**
- * Returns a scope that adds a mark to each delta. The mark shares a dot with the delta, so typed text stays one run.
+ * Returns a scope that adds an edit marker to each delta. The marker reuses a write id of the delta, so typed
+ * characters keep consecutive ids.
  */
 export function marking<State>(scope: Scope<State>, mark: (delta: State, counter: number) => State): Scope<State> {
   let taken = 0

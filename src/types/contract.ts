@@ -1,11 +1,9 @@
 /**
- * What a replicated data type is: a plain object with a join, a view and mutators.
+ * The interface of a replicated data type: a plain object (a descriptor) with a join, a view and mutators.
  *
- * A data type is a value (a *descriptor*); the verbs in `replica/` take it as their first argument. Its State is opaque
- * outside its own file, immutable, and a function of the set of changes seen. A delta is a small State: the same `join`
- * merges a delta, a group of deltas or a whole replica.
- *
- * What must hold is what `meldkit/laws` checks. See docs/write-a-type.md for a type made step by step.
+ * A state is immutable, and depends only on the set of changes seen. A delta is a small state, so one `join` merges
+ * deltas and whole replicas. A dot is the id of a write. `meldkit/laws` checks the rules, and docs/write-a-type.md
+ * builds a type step by step.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -54,13 +52,13 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly withChild?: (child: never) => AnyCrdt
   /** Set if a migration has changed the view and the mutators. @internal */
   readonly lens?: Lens
-  /** A field of a migrated store: returns what the application sees of it in a state of its class. @internal */
+  /** For a migrated store field: computes its view from all fields with the same guarantee. @internal */
   readonly viewIn?: (record: AnyCrdt, state: readonly unknown[]) => unknown
   /** Set by `upcast`. @internal */
   readonly isUpcast?: true
   /** Set by `withInitial`. @internal */
   readonly template?: Template
-  /** Set if this type or one of its fields has a template; see `replica/seeding.ts`. @internal */
+  /** Set if this type or one of its fields has initial content, see `Seeding`. @internal */
   readonly seeding?: { shown(type: AnyCrdt, state: unknown): unknown } | undefined
   /** The empty state. Joining it changes nothing. */
   readonly bottom: State
@@ -144,14 +142,14 @@ export interface VersionReader {
   readonly carrierOf: (outline: string) => AnyCrdt | undefined
   /** Makes a `CarriedField` of `carried.ts`. Its type came from this reader. */
   carry(field: { readonly name: string; readonly type: AnyCrdt }, state: unknown): object
-  /** Reads the named form after its mark. `hasDate` is true if the mark of dates stood before that one. */
+  /** Reads the named form (`named-fields.ts`) after its marker. `hasDate` is true if the date marker came first. */
   readNamed(type: AnyCrdt, reader: Reader, hasDate: boolean): unknown
   /**
-   * Finds out how to read positional bytes of a type with this identity (28 bits of its fingerprint). Without `own`
-   * they are read into a carried type. Returns undefined if the identity is unknown, or does not fit `own`.
+   * Returns a reader for the positional bytes of a type with this identity (28 bits of its fingerprint). Without `own`,
+   * it reads a carried field. Returns undefined if the identity is unknown or does not fit `own`.
    */
   fieldReader(own: AnyCrdt | undefined, identity: number): FieldReader | undefined
-  /** The same for a whole message, in either form. */
+  /** Like `fieldReader`, for a whole message in positional or named form. */
   typeReader(own: AnyCrdt, fingerprint: number): Pick<AnyCrdt, 'read'> | undefined
   /** Returns the first known layout as a type, which hashes changes as their writer did. */
   writerType(): AnyCrdt | undefined
@@ -192,7 +190,7 @@ export function shownState<S>(type: AnyCrdt, state: S): S {
   return type.seeding === undefined ? state : (type.seeding.shown(type, state) as S)
 }
 
-/** Returns what the application sees of a field in a class of a store. */
+/** Returns the view of one store field. `record` is the struct of all fields with the same guarantee. */
 export function fieldView(record: AnyCrdt, stored: readonly unknown[], at: number): unknown {
   const state = shownState(record, stored)
   const type = record.children[at]?.[1]
@@ -268,8 +266,7 @@ export interface Restored {
 }
 
 /** Any replicated data type. */
-// The one place where descriptor types are erased: State occurs in argument and result positions, so `unknown` fits
-// neither.
+// State occurs in both argument and result positions, so `unknown` would not work.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 export type AnyCrdt = Crdt<any, any, any>
 /** Any type of kind `causal`, which can be the child of an `orMap`. */
@@ -329,15 +326,15 @@ export interface Seen extends CausalContext {
   readonly names?: boolean
 }
 
-/** The same dots of a side that names them. */
+/** Returns a copy of the context with `names` set. */
 export function namedSeen(seen: CausalContext): Seen {
   if (countReplicas(seen) === 1) return { ids: seen.ids, values: seen.values, names: true }
   return Object.assign(copyReplicaMap(seen), { names: true })
 }
 
 /**
- * The dots up to which a state is compacted. `isOpen`: replicas that have not seen them may still write, so sequences
- * keep their tombstones.
+ * The stable dots of a compaction. With `isOpen`, replicas that lack them may still write, so sequences keep
+ * tombstones.
  */
 export type Horizon = CausalContext & {
   readonly isOpen?: boolean
@@ -410,8 +407,6 @@ export interface Contribution {
   readonly key?: string | number | boolean | null
 }
 
-// Scopes for parts of a state: how a composite type hands a child its own.
-
 /**
  * Creates the scope for a part of a state.
  *
@@ -435,7 +430,7 @@ export function childScope<Parent, Child>(
   return scopeAt(scope, undefined, part, wrap, put)
 }
 
-/** The same where functions that do not depend on the place are told it: scopes are made for every edit. */
+/** Like `childScope`, but passes `at` to the callbacks. Every edit creates scopes, and this avoids closures. */
 export function scopeAt<Parent, Child, At>(
   scope: Scope<Parent>,
   at: At,
@@ -443,7 +438,7 @@ export function scopeAt<Parent, Child, At>(
   wrap: (delta: Child, at: At) => Parent,
   put?: (state: Parent, next: Child, at: At) => Parent,
 ): Scope<Child> {
-  // Shared functions make it one object instead of five.
+  // Shared methods allocate one object instead of five.
   const child: ChildScope<Parent, Child, At> = {
     scope,
     at,
@@ -497,7 +492,7 @@ function wholeNeedsDelta(this: unknown): boolean {
   return put === undefined || scope.needsDelta()
 }
 
-/** A copy of a scope with another `emit` wants to see each edit. */
+/** A copy of a scope that overrides `emit` must see each edit immediately. */
 function deferInWhole(this: unknown, flush: () => void): boolean {
   const { scope, put, emit } = this as AnyChildScope
   return emit === emitPart && put !== undefined && scope.defer?.(flush) === true
@@ -530,12 +525,9 @@ export function emitClear<State>(
   if (delta !== type.bottom) scope.emit(delta)
 }
 
-// Refuses what cannot stand inside of a data type: values, functions that were not called, types that cannot be
-// removed.
-
 /**
- * `place` says where the type stands: an outer type, or a field. What `isRemoved` with its key or element must be
- * causal.
+ * Throws unless `type` is a valid child type. The label names its parent or field. A child that is removed with its key
+ * or element (`isRemoved`) must be causal.
  */
 export function checkType(place: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
   if (isElement && type?.seeding)

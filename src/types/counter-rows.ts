@@ -1,13 +1,11 @@
 /**
- * The state that counters share: a row for each writer, of which the later wins, with a baseline that was cleared away.
+ * The state of all counters: one row per writer, with a running sum and a baseline.
  *
- * A row has a running sum and no dots to remove, since increments concurrent with a removal must survive it: a removal
- * sets the baseline to the sum as its author saw it. Left out: what a counter lets its users do; see the files of the
- * types.
+ * Clearing a counter sets each baseline to the sum that its author saw, so concurrent increments survive. Sum and
+ * baseline each have the id of a write (a dot), and a merge keeps the later of each.
  *
- * Source: Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). We differ:
- * a row keeps one running sum with the dot that made it, and clearing sets a baseline per row, so the join takes the
- * later of each.
+ * Source: Baquero, Almeida & Lerche, "The problem with embedded CRDT counters and a solution" (PaPoC 2016). The single
+ * running sum and the baseline are ours.
  */
 
 import { hasSeen } from '../clocks/causal-context'
@@ -44,7 +42,7 @@ export interface CounterRow {
 /** The state of a counter: one row for each replica that ever wrote. */
 export type CounterState = ReplicaMap<CounterRow>
 
-/** The descriptor of a counter; decoders refuse sums below `sumMin`. */
+/** Creates a counter type. Decoding rejects sums below `sumMin`. */
 export function counterType<Edit>(
   tag: string,
   edit: (scope: Scope<CounterState>) => Edit,
@@ -61,8 +59,8 @@ export function counterType<Edit>(
     edit,
     clear: clearRows,
     alive: state => !everyReplica(state, row => !isOpen(row)),
-    // A cleared row must stay: its writer may not have seen the removal and count on from its old sum, of which only
-    // the baseline tells how much is gone. A row does not know the dot of its removal, so not when that is stable.
+    // A cleared row must stay. Its writer may continue from the old sum, and only the baseline records how much was
+    // cleared. The row does not store which change cleared it, so we cannot know when that change is stable.
     compact: state => state,
     since: (newer, older, gap) =>
       gap.resend
@@ -73,14 +71,14 @@ export function counterType<Edit>(
   }
 }
 
-/** What a counter shows. O(w) for w writers, and O(log w) for a version after one that was counted. */
+/** Returns the counter's value. O(w) for w writers, or O(log w) if the previous version was read. */
 export function countOf(state: CounterState): number {
   const { sum, moved } = totalOf(state)
-  // Beyond exact numbers the order of addition matters, and it must be the same everywhere.
+  // Beyond safe integers, the order of addition matters, and it must be the same on every replica.
   return moved <= Number.MAX_SAFE_INTEGER ? sum : state.values.reduce((total, row) => total + countOfRow(row), 0)
 }
 
-/** The sum of what rows show, and of their amounts without signs. */
+/** The sum of the rows' counts, and the sum of their absolute values. */
 interface Total {
   readonly sum: number
   readonly moved: number
@@ -100,22 +98,22 @@ const totalOf = /* @__PURE__ */ foldReplicasOnce<CounterRow, Total>(
   totals => totals.reduce((a, b) => ({ sum: a.sum + b.sum, moved: a.moved + b.moved })),
 )
 
-/** The delta that takes away all that a state shows. */
+/** Returns the delta that resets a counter to zero. */
 export function clearRows(state: CounterState): CounterState {
   return mapReplicas(state, row => (isOpen(row) ? makeRow(0, 0, row.at, row.sum) : undefined))
 }
 
-/** Whether a type is a counter that nobody can set back: then it does not matter whose row counts what. */
+/** Returns true for a counter without `reset`. Its rows can be combined, because only their total matters. */
 export function isFoldable({ tag }: AnyCrdt): boolean {
   return tag === 'pnCounter' || tag === 'gCounter'
 }
 
-/** The row without its baseline: it shows all that its writer has counted. */
+/** Removes the baseline from a row. */
 export function wholeRow({ at, sum }: CounterRow): CounterRow | undefined {
   return at === 0 ? undefined : makeRow(at, sum, 0, 0)
 }
 
-/** How far a counter moves, checked. */
+/** Validates the amount of an increment or decrement. */
 export function checkStep(by: number): number {
   invariant(
     Number.isSafeInteger(by) && by >= 0,
@@ -125,7 +123,7 @@ export function checkStep(by: number): number {
   return by
 }
 
-/** Adds to the writer's row, also a negative number; nothing for 0. */
+/** Adds a positive or negative amount. Writes nothing for 0. */
 export function addCount(scope: Scope<CounterState>, by: number): void {
   if (by !== 0) emitCount(scope, by)
 }
@@ -149,7 +147,7 @@ export function makeRow(at: number, sum: number, baseAt: number, baseSum: number
   return { at, sum, baseAt, baseSum }
 }
 
-/** The later sum and the later baseline, each by its dot. */
+/** Keeps the later sum and the later baseline. */
 function joinRows(a: CounterRow, b: CounterRow): CounterRow {
   // Sums differ under equal dots only if two servers have decided differently about a change.
   const total = b.at - a.at || b.sum - a.sum
@@ -162,7 +160,9 @@ function withBaseline(row: CounterRow, base: CounterRow): CounterRow {
   return makeRow(row.at, row.sum, base.baseAt, base.baseSum)
 }
 
-/** Whether something counts since the baseline; a baseline may be ahead of the sum that arrived here. */
+/**
+ * Returns true if the row was written after it was last cleared. A baseline may arrive before the sum that it clears.
+ */
 export function isOpen(row: CounterRow): boolean {
   return row.at > row.baseAt
 }

@@ -1,5 +1,5 @@
 /**
- * The dot store for values: a map from dots to values, with the causal join that most types use.
+ * The dot store: a map from dots (write ids) to values, with the causal join that most types use.
  *
  * It is an array sorted by dot, almost always of length one. An entry is live or a tombstone (`goneStamp`). A delta
  * holds its removals as tombstones under their keys, so a receiver only touches the keys that the delta names. A
@@ -130,7 +130,7 @@ export function liveEntries<Value>(store: DotFun<Value>): DotFun<Value> {
  */
 export function latestEntry<Value>(store: DotFun<Value>): DotEntry<Value> | undefined {
   let latest: DotEntry<Value> | undefined
-  // Entries ascend by dot, and gone ones have a stamp below all others.
+  // Entries ascend by dot, so `>=` lets the larger dot win a tie.
   for (const entry of store) if (isLive(entry) && (latest === undefined || entry.stamp >= latest.stamp)) latest = entry
   return latest
 }
@@ -153,7 +153,7 @@ export function latestEntry<Value>(store: DotFun<Value>): DotEntry<Value> | unde
  */
 export function joinDotFuns<Value>(a: DotFun<Value>, b: DotFun<Value>, seenByA: Seen, seenByB: Seen): DotFun<Value> {
   if (a === b && keepsShared(seenByA, seenByB)) return a
-  // Arrays are made last, of their length: most stores hold one entry, and a pushed array has room for many.
+  // Allocate the array late. Most results have one entry, and `push` would allocate spare capacity.
   let first: DotEntry<Value> | undefined
   let more: DotEntry<Value>[] | undefined
   let isA = true
@@ -175,7 +175,7 @@ export function joinDotFuns<Value>(a: DotFun<Value>, b: DotFun<Value>, seenByA: 
   return isA ? a : isB ? b : (more ?? (first === undefined ? none : [first]))
 }
 
-/** What becomes of one dot in a join, by the entries that the sides hold of it; at least one is there. */
+/** Returns the entry that survives a join for one dot. At least one operand has an entry. */
 function stayingOf<Value>(
   ours: DotEntry<Value> | undefined,
   theirs: DotEntry<Value> | undefined,
@@ -184,14 +184,14 @@ function stayingOf<Value>(
 ): DotEntry<Value> | undefined {
   const { id, counter } = (ours ?? theirs) as DotEntry<Value>
   const removal = ours !== undefined && !isLive(ours) ? ours : theirs !== undefined && !isLive(theirs) ? theirs : null
-  // Known as removed by a side: stays while neither has seen the change that it removes from.
+  // A tombstone stays until either operand has seen the write that it removes.
   if (removal !== null) return hasSeen(seenByA, id, counter) || hasSeen(seenByB, id, counter) ? undefined : removal
-  // Live wherever it is held: stays unless it is missing on a side that has seen it, and so has removed it.
+  // An operand that has seen a write but lacks it has removed it.
   if (ours === undefined) return hasSeen(seenByA, id, counter) ? undefined : theirs
   return theirs === undefined && hasSeen(seenByB, id, counter) ? undefined : ours
 }
 
-/** Which of the dots at two places comes first; a place behind the end comes last. */
+/** Compares the dots at two indexes. An index past the end sorts last. */
 function orderAt(a: DotFun<unknown>, i: number, b: DotFun<unknown>, j: number): number {
   if (i === a.length) return 1
   return j === b.length ? -1 : compareDots(a[i] as Dot, b[j] as Dot)
@@ -220,13 +220,13 @@ export function dotFunSince<Value>(newer: DotFun<Value>, older: DotFun<Value>, g
     const { id, counter } = (ours ?? theirs) as DotEntry<Value>
     const claimed = hasSeen(gap.claimed, id, counter)
     if (ours !== undefined && isLive(ours)) {
-      // Live here: news if the reader lacks its change; else the reader has it, or has removed it.
+      // A live write is sent if the delta covers its change. Otherwise the receiver has it or has removed it.
       if (claimed) out.push(ours)
     } else if (hasSeen(gap.seenByNewer, id, counter)) {
-      // Removed here: news where it is live, unless the delta says it by claiming the dot.
+      // A removed write needs a tombstone if the receiver has it, unless claiming its dot already removes it.
       if (theirs !== undefined && isLive(theirs) && !claimed) out.push(goneEntry({ id, counter }))
     } else if (ours !== undefined) {
-      // Known as removed ahead of its change: news unless the reader knows, or has seen the change without this value.
+      // A pending tombstone is sent unless the receiver has it too, or has already removed the write.
       if (theirs === undefined ? !hasSeen(gap.seenByOlder, id, counter) : isLive(theirs)) out.push(ours)
     }
   })
@@ -346,11 +346,6 @@ function walkDots<Value>(
   }
 }
 
-// Makes a descriptor whose whole state is one dot store: registers and flags.
-//
-// Such a type says only what it shows, how it is edited and what a live entry holds; joining, clearing, differences and
-// the codec's frame are the same for all of them. `dotFunFacets` makes the facets.
-
 /** The argument of {@link dotFunType}: the parts that differ between types. */
 export interface DotFunParts<Payload, Value, Edit> {
   readonly tag: string
@@ -393,7 +388,7 @@ export function dotFunType<Payload, Value, Edit>(
   parts: DotFunParts<Payload, Value, Edit>,
 ): Crdt<DotFun<Payload>, Value, Edit, 'causal'> {
   const bottom = emptyDotFun<Payload>()
-  // One function for all states, since writing is part of every change.
+  // Hoisted to avoid a closure, because every change calls `write`.
   const writeEntry = (entry: DotEntry<Payload>, writer: Writer): void =>
     parts.writeValue(writer, entry.value as Payload)
   return {
@@ -423,13 +418,12 @@ export function dotFunType<Payload, Value, Edit>(
 /** A dot store without values. */
 export type DotSet = DotFun<undefined>
 
-// What `enableWinsFlag` and `disableWinsFlag` share: a set of dots, and whether there is one.
-//
-// The side that wins is the one that writes dots; the other side takes away the dots that it has seen.
-
 const flagStore = { bottom: /* @__PURE__ */ emptyDotFun<undefined>(), clear: removeLive<undefined> }
 
-/** The descriptor; `turn` writes a dot, `back` takes away those that were seen. */
+/**
+ * Creates a flag whose state is a set of dots. The operation that wins conflicts adds a dot. Its opposite removes the
+ * dots that it has seen.
+ */
 export function flagType<Edit>(
   tag: string,
   view: (state: DotSet) => boolean,

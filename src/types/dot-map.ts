@@ -73,7 +73,7 @@ export function dotMapParts<Key extends Scalar, Child extends AnyCausalCrdt>(
   })
 }
 
-/** The same for the built-in maps, whose keys are text. A page that has only sets does not load their faster sort. */
+/** Like `dotMapParts`, for string keys. It is separate so that a page with only sets does not load the faster sort. */
 export function textMapParts<Child extends AnyCausalCrdt>(child: Child): DotMapParts<string, State<Child>> {
   return partsWith(child, isText, eachSorted)
 }
@@ -139,7 +139,7 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
     bottom,
     join(a, b, seenByA, seenByB, owner, visit) {
       if (b.size === 1 && touchesOnlyNamed(seenByB) && !seenByA.names) {
-        // A delta of one entry: one path of `a`, in place when a transient builder owns it.
+        // Fast path: a delta with one key updates one path of `a`, in place if `owner` allows it.
         const key = b.slots[0] as Key
         const theirs = b.slots[1] as S
         return champUpdate(
@@ -152,8 +152,8 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
       const both = (ours: S, theirs: S): S | undefined => keep(child.join(ours, theirs, seenByA, seenByB, null) as S)
       return joinChamps(a, b, {
         both,
-        // A key that one side lacks holds bottom there. It is looked into where the other side's absence may remove it,
-        // or where its own side names removals of dots of its own, which a state does not keep.
+        // A key that only one operand has is visited in two cases: the other operand may have removed its writes, or
+        // its own operand has tombstones for its own dots, which the join drops.
         onlyA: touchesOnlyNamed(seenByB) && !seenByA.names ? null : ours => both(ours, none),
         onlyB: touchesOnlyNamed(seenByA) && !seenByB.names ? null : theirs => both(none, theirs),
         looksIntoShared: !keepsShared(seenByA, seenByB),
@@ -221,12 +221,10 @@ const sizeProperty = {
   },
 }
 
-/** Whether a key is text, as the keys of maps are. */
 export function isText(key: Scalar): key is string {
   return typeof key === 'string'
 }
 
-/** A key of a map, checked. */
 export function checkKey(key: string): string {
   if (typeof key !== 'string' || !isWellFormed(key))
     throw new InvariantError('value', `A key must be a well-formed string, got ${show(key)}. Nothing was written.`)
@@ -266,7 +264,7 @@ function deltaAt<Key extends Scalar, S>(delta: S, { key }: Place<Key, S>): DotMa
   return champSingle(key, delta)
 }
 
-/** The element as a key: -0 as 0, everything that is not a scalar refused. */
+/** Validates a set element, and converts -0 to 0. */
 export function checkElement<Element extends Scalar>(element: Element): Element {
   const fine =
     typeof element === 'string'

@@ -24,7 +24,7 @@ import { keepingNames } from './facets-rows'
 import type { EditFacets } from './facets-shared'
 import { readStruct, refuse } from './plain'
 
-/** The facets of `pnCounter`, and of all counters that go down as well. */
+/** Also used for `resettableCounter`. */
 export function pnCounterFacets(): EditFacets<CounterState> {
   return {
     reconcile: reconcileCount,
@@ -32,7 +32,6 @@ export function pnCounterFacets(): EditFacets<CounterState> {
   }
 }
 
-/** The facets of `gCounter`. */
 export function gCounterFacets(): EditFacets<CounterState> {
   return {
     reconcile(scope, next) {
@@ -43,12 +42,12 @@ export function gCounterFacets(): EditFacets<CounterState> {
       })
       addCount(scope, (next as number) - now)
     },
-    // What was counted stays counted, but what was removed with a row returns.
+    // Increments cannot be undone, but a count that was deleted with its row is restored.
     inverse: (scope, before, after) => addCount(scope, clearedBetween(before, after)),
   }
 }
 
-/** The facets of `boundedCounter`; a plain next value is a number, or what the view gives. */
+/** `reconcile` accepts a number or a view of the counter. */
 export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCounterState> {
   const shown = (state: BoundedCounterState) => type.view(state).value
   return {
@@ -66,14 +65,14 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
       const by = shown(after) - shown(before)
       const { increment, decrement } = type.edit(scope)
       if (by <= 0) return increment(-by)
-      // Rights that were spent or given away since then stay where they went.
+      // Rights that were spent or transferred since then cannot be taken back.
       const spent = decrement(by)
       if (spent.kind === 'short') decrement(spent.rights)
     },
   }
 }
 
-/** Makes a counter show a plain number, by counting the difference. */
+/** Adds the difference between `next` and the current value. */
 function reconcileCount(scope: Scope<CounterState>, next: unknown): void {
   if (!Number.isSafeInteger(next)) refuse('a safe integer', next)
   addCount(scope, (next as number) - countOf(scope.peek()))
@@ -90,10 +89,10 @@ function clearedBetween(before: CounterState, after: CounterState): number {
 }
 
 /**
- * Undoes a change: what it cleared, of anybody, is counted again in the writer's own row; what it counted itself goes
- * as far as nobody has cleared it since. The row as it was stands under a fresh dot then, as a register's value would.
+ * Undoes a change of a counter. Amounts that it cleared are added to the writer's own row. Amounts that it added are
+ * subtracted, unless they were cleared since. The restored counts get a new write id, like a register's value.
  *
- * After a reload, the row that the change counted in is not the writer's own.
+ * After a reload, the writer has a new id, so the change may be in another row.
  */
 function undoCount(scope: Scope<CounterState>, before: CounterState, after: CounterState, restored: Restored): void {
   const { writer } = scope
@@ -115,7 +114,7 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
       authors.push(id)
       counted += did.sum - (isCut ? now.baseSum : isCleared ? did.baseSum : was.sum)
     }
-    // Whether what the row held before the change stands, or does so again.
+    // If the row's earlier count survives or is restored, earlier undo steps must find it under the new write.
     const isMoved = standsAs.id !== id || standsAs.counter > did.at
     if (isOpen(was) && (isCleared || (stands && (was.at > now.baseAt || isMoved)))) back.push({ id, counter: was.at })
     return true
@@ -127,7 +126,7 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
     // Undos after reloads have left rows that cancel each other out.
     const isAll = !authors.includes(writer) && countOf(state) === counted && everyReplica(before, row => !isOpen(row))
     const rows = isAll ? state : own
-    // A row that an undo has written may also stand for earlier counts of other writers.
+    // A row that an undo has written may also include earlier counts of other writers.
     const isFree = everyReplica(before, (row, id) => {
       return !isOpen(row) || authors.includes(id) || !authors.includes(restored.find({ id, counter: row.at }).id)
     })

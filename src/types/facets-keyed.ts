@@ -29,12 +29,11 @@ function cellOf(type: AnyCrdt): AnyCausalCrdt {
   return (type as AnyCrdt & { readonly cell: AnyCausalCrdt }).cell
 }
 
-/** The facets of `addWinsSet` and `removeWinsSet`. */
+/** For `addWinsSet` and `removeWinsSet`. */
 export function dotSetFacets(type: AddWinsSet<Scalar>): EditFacets<AddWinsSetState<Scalar>> {
   return { inverse: dotMapInverse(cellOf(type), { inverse: restore }), reconcile: reconcileSet(type) }
 }
 
-/** The facets of `causalLengthSet`. */
 export function causalLengthSetFacets(type: CausalLengthSet<Scalar>): EditFacets<CausalLengthSetState<Scalar>> {
   return {
     reconcile: reconcileSet(type),
@@ -42,23 +41,24 @@ export function causalLengthSetFacets(type: CausalLengthSet<Scalar>): EditFacets
       eachDifference(before, after, (key, was = 0, became = 0) => {
         const at = keyScope(scope, lengths, key)
         const now = at.peek()
-        // Nothing to undo where somebody has gone on from what the change left, but by undoing what came after it.
+        // Skip an element that was toggled again since the change, unless those toggles were undone.
         if (now !== became && now !== restored.find(lengthAt(key, became)).counter) return
         if (isOdd(was) !== isOdd(became)) incrementLength(at)
         const from = restored.find(lengthAt(key, was))
         const to = lengthAt(key, at.peek())
-        // Only ever upwards, so that what is noted has no circles.
+        // Aliases only point upwards, so they cannot form a cycle.
         if (from.counter < to.counter) restored.note(from, to)
       }),
   }
 }
 
-/** A length as `Restored` takes it, in the form of a dot: no replica's, since no replica id has an "@". */
+/**
+ * Represents an element's count as a write id for `Restored`. Real replica ids contain no "@", so it cannot collide.
+ */
 function lengthAt(key: Scalar, length: number): Dot {
   return { id: `@${JSON.stringify(key)}` as ReplicaId, counter: length }
 }
 
-/** The facets of `growOnlySet`. */
 export function growOnlySetFacets(type: GrowOnlySet<Scalar>): EditFacets<GrowOnlySetState<Scalar>> {
   return {
     reconcile(scope, next) {
@@ -70,12 +70,12 @@ export function growOnlySetFacets(type: GrowOnlySet<Scalar>): EditFacets<GrowOnl
       const { add } = type.edit(scope)
       for (const element of wanted.keys()) add(element)
     },
-    // What was added stays.
+    // Adds cannot be undone.
     inverse: () => undefined,
   }
 }
 
-/** The facets of `lwwMap`: a plain next value is a `Map` or a plain object. */
+/** `reconcile` accepts a `Map` or a plain object. */
 export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> {
   return {
     inverse: dotMapInverse(cellOf(type), { inverse: restore }),
@@ -94,7 +94,7 @@ export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> 
   }
 }
 
-/** The facets of `mvMap`: a plain next value is a `Map` or a plain object of arrays of one. */
+/** `reconcile` accepts a `Map` or a plain object, whose values are arrays of one item. */
 export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<MvMapState<Json>> {
   const cell = cellOf(type)
   return {
@@ -112,7 +112,7 @@ export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<M
   }
 }
 
-/** The facets of `orMap`: a plain next value is a `Map`, a plain object, or an array of records with a key. */
+/** `reconcile` accepts a `Map`, a plain object, or an array of records with a key. */
 export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): EditFacets<OrMapState> {
   const [, child] = type.children[0] as (typeof type.children)[number]
   const slot = cellOf(type) as SlotType
@@ -147,7 +147,7 @@ export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Edi
   }
 }
 
-/** A record out of an array without the field that holds its key, unless its struct declares that field. */
+/** Removes the key field from a record, unless its struct declares that field. */
 function withoutKey(child: AnyCrdt, item: unknown, field: string | undefined): unknown {
   if (field === undefined || !isStruct(child) || child.children.some(([name]) => name === field)) return item
   if (!isPlainObject(item)) return item
@@ -155,7 +155,7 @@ function withoutKey(child: AnyCrdt, item: unknown, field: string | undefined): u
   return rest
 }
 
-/** The `reconcile` of a set: a plain next value is a `Set` or an array. */
+/** Creates the `reconcile` of a set, which accepts a `Set` or an array. */
 function reconcileSet<State>(
   type: Pick<
     Crdt<State, ReadonlySet<Scalar>, { add(element: Scalar): void; remove(element: Scalar): void }>,

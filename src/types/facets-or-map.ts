@@ -19,7 +19,7 @@ interface KeyUndo extends RowUndo {
   readonly next: Row
 }
 
-/** Undoes what still stands of the change. */
+/** Undoes the remaining effects of a change on one key of an `orMap`. `row-marks.ts` explains a row's marks. */
 export function undoKey(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
   const [was, is] = [slot.alive(old), slot.alive(next)]
@@ -28,7 +28,7 @@ export function undoKey(undo: KeyUndo): void {
   if (isSameRow && revokeDeletion(scope, slot.bottom, old, next)) undoEdits(undo)
   else if (was && !is) restoreRow(undo)
   else if (!was && (is || isRevocation(old, next))) undoCreation(undo)
-  // Writing into a row that others have cleared would bring back a part of it.
+  // Writing to a row that another replica has cleared would restore a part of it.
   else if (isSameRow ? slot.alive(scope.peek()) || isCreated(scope.peek()) : !isMarked(old) && !isMarked(next))
     undoEdits(undo)
 }
@@ -42,14 +42,14 @@ function undoEdits(undo: KeyUndo): void {
   const restored = keepingNames(undo.restored)
   const creations = childScope(scope, marksOf, delta => slot.bottom.with(0, delta))
   const [before, after] = [marksOf(old), marksOf(next)]
-  // A creation that has replaced others stands in for them: a fresh one would override deletions.
+  // Alias the replaced creation marks to their replacement. Writing a new mark would override deletions.
   if (before[0] && after[0]) {
     for (const mark of before) if (!holds(after, mark)) restored.note(mark, restored.find(after[0]))
   } else if (!isMarked(scope.peek())) restore(creations, before, after, restored)
   undoContent(undo, old[1])
 }
 
-/** Writes a cleared row again. It gets two creations of one writer, which tells others that an undo has restored it. */
+/** Rewrites a cleared row. Two creation marks by one writer signal to other replicas that an undo has restored it. */
 function restoreRow(undo: KeyUndo): void {
   const { child, facetsOf, restored, slot, scope, old, next } = undo
   const wasHidden = addedDeletions(old, next).length > 0
@@ -83,7 +83,7 @@ function undoCreation(undo: KeyUndo): void {
       else scope.emit(slot.bottom.with(0, deletionMarks(scope, now, slot.rule)))
       return
     }
-    // Others who created the same key independently have not built on this content.
+    // A replica that created the same key concurrently does not depend on this content.
     if (isRevocation(old, next) || (isRecord && (isOnlyOwn || own.length === 0))) return
   }
   undoContent(undo, isMarked(old) ? child.bottom : old[1])

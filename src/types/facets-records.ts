@@ -13,7 +13,8 @@ import type { Fields, StructState, StructValue } from './struct'
 import { sourceOf } from './view-source'
 
 /**
- * A plain next value may leave fields out, which then stay. Only a view of the same type also sets the carried fields.
+ * In `reconcile`, omitted fields keep their value. Only a view of the same type also sets the fields of other schema
+ * versions (`carried.ts`).
  */
 export function structFacets(
   type: Crdt<StructState, StructValue<Fields>, unknown>,
@@ -66,7 +67,8 @@ function transfer(scope: Scope<unknown>, type: AnyCrdt, wanted: unknown, facetsO
   const facets = facetsOf(type)
   if (scope.peek() !== type.bottom) {
     const isEdited = attempt(() => facets.reconcile(scope, type.view(wanted), () => undefined))
-    // No edit leads to siblings or to a lower maximum, but a copy does. It would lack the presence of other replicas.
+    // Edits cannot create concurrent values or lower a maximum, but clearing and copying can. That would lose the
+    // presence of other replicas.
     if (isEdited || type.kind !== 'causal' || outlineOf(type).includes('presence')) return
     emitClear(scope, type)
   }

@@ -1,6 +1,4 @@
-/**
- * What the undo of maps, lists and trees shares: rows are restored and removed whole. See docs/internals/rows.md.
- */
+/** Undo helpers for maps, lists and trees, which restore and remove whole rows. See docs/internals/rows.md. */
 
 import { emptyContext } from '../clocks/causal-context'
 import { compareDots, counterMax, type Dot, dotText } from '../clocks/dot'
@@ -19,8 +17,8 @@ export interface RowUndo {
 }
 
 /**
- * Returns a `Restored` that keeps every name of a write. Many steps may know a write in a hidden row, or a count that
- * stands for several.
+ * Returns a `Restored` that keeps all earlier ids of a write. Several undo steps may refer to one write in a hidden
+ * row, or to one combined count.
  */
 export function keepingNames(restored: Restored): Restored {
   return {
@@ -40,7 +38,7 @@ export function isBuiltOn({ child, facetsOf, restored }: RowUndo, scope: Scope<u
   if (scope.peek() === made) return false
   const now = scope.read()
   let left = now
-  // Above the dots that a writer reaches.
+  // Higher than any real counter, so the trial's writes cannot collide.
   let counter = (counterMax + 1) / 2
   const copy: Scope<unknown> = {
     writer: scope.writer,
@@ -59,7 +57,7 @@ export function isBuiltOn({ child, facetsOf, restored }: RowUndo, scope: Scope<u
   }
   facetsOf(child).inverse(copy, child.bottom, made, { ...restored, note: () => undefined })
   if (!hasRemovable(child, left)) return false
-  // A grow-only counter is left in any case.
+  // A grow-only counter survives every undo, so compare the write ids too.
   const dotsIn = (state: unknown): readonly string[] => {
     const { winners, losers } = allReasonsOf(child).why(state)
     return [...winners, ...losers].map(write => write.dot)
@@ -78,10 +76,7 @@ export function addedDeletions(old: Row, next: Row): readonly Mark[] {
   return marksOf(next, 'deleted').filter(mark => !holds(old[0] as readonly Mark[], mark))
 }
 
-/**
- * Takes back the deletion marks of a change. Returns false if it has none, or the content that they hid has been
- * cleared.
- */
+/** Removes the deletion marks of a change. Returns false if it has none, or if the hidden content has been cleared. */
 export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: Row): boolean {
   const now = scope.peek()
   const standing = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))
@@ -91,7 +86,7 @@ export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: R
   return true
 }
 
-/** Returns true if a change has taken a deletion back, also while another one still hides the row. */
+/** Returns true if a change has revoked a deletion, even if another deletion still hides the row. */
 export function isRevocation(old: Row, next: Row): boolean {
   return addedDeletions(next, old).length > 0 && marksOf(next).some(mark => holds(marksOf(old), mark))
 }

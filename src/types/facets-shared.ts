@@ -1,6 +1,4 @@
-/**
- * The facets of dot stores and products. Built-in and custom types compose their facets from these.
- */
+/** Building blocks for the facets of a type: its reconcile, undo and `why` functions. */
 
 import { emptyContext } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
@@ -44,7 +42,7 @@ export function dotFunFacets<Payload, Value, Edit>(
 ): Facets<DotFun<Payload>> {
   return {
     reconcile(scope, next, keyOf) {
-      // Nothing changes a dot fun in place, so that a look at it may be remembered.
+      // Dot stores are never mutated, so `view` may cache the result of `peek`.
       const now = type.view(scope.peek())
       const wanted = storedValue(keyOf, next, now)
       if (!valuesEqual(now, wanted)) assign(type.edit(scope), wanted, now)
@@ -84,7 +82,7 @@ export function restore<Value>(
     return now.some(entry => !holds(known, entry))
   }
   if (wrote.length > 0 ? stands.length === 0 : replaced.length === 0 || isAnew()) return
-  // Ascending by stamp, since of equal stamps the later dot wins: what won before wins again.
+  // Restore in stamp order. The later dot wins a tie, so the previous winner wins again.
   const back = [...replaced].sort((a, b) => a.stamp - b.stamp)
   const fresh = back.map(entry => {
     const written = dotEntry(scope.writer, scope.take(), entry.stamp, entry.value)
@@ -94,7 +92,6 @@ export function restore<Value>(
   scope.emit(joinDotFuns(removeLive(stands), fresh, emptyContext(), emptyContext()))
 }
 
-/** Returns true if a dot is among some others. */
 export function holds(store: readonly Dot[], dot: Dot): boolean {
   return store.some(entry => entry.counter === dot.counter && entry.id === dot.id)
 }

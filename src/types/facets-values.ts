@@ -1,6 +1,4 @@
-/**
- * Reconcile and undo for registers, flags and presence.
- */
+/** Reconcile and undo for registers, flags, counters and presence. */
 
 import { compareDots } from '../clocks/dot'
 import { type Json, valuesEqual } from '../codec/value'
@@ -17,7 +15,6 @@ import { changedKeys, readMap, refuse, storedValue } from './plain'
 import { ownSlot, type Presence, type PresenceState, slotOf } from './presence'
 import { emitWrite, type Register, type RegisterState } from './register'
 
-/** The facets of both flags. */
 export function flagFacets(
   type: Crdt<DotSet, boolean, { enable(): void; disable(): void }, 'causal'>,
 ): EditFacets<DotSet> {
@@ -29,16 +26,14 @@ export function flagFacets(
   })
 }
 
-/** The facets of `lwwRegister`. */
 export function lwwRegisterFacets(type: LwwRegister<Json>): EditFacets<LwwRegisterState<Json>> {
   return dotFunFacets(type, {
     assign: (edit, next) => edit.set(next as Json),
   })
 }
 
-/** The facets of `mvRegister`. */
 export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterState<Json>> {
-  // A plain next value is an array of one: several siblings are never written by a single writer.
+  // One writer cannot create concurrent values, so the array must have one item.
   return dotFunFacets(type, {
     assign(edit, next) {
       if (!Array.isArray(next) || next.length !== 1) refuse('an array with one value', next)
@@ -47,7 +42,6 @@ export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterS
   })
 }
 
-/** The facets of a max or min register; `write` makes an edit. */
 function orderedRegisterFacets<Edit>(
   type: Crdt<OrderedRegisterState, number | undefined, Edit>,
   way: 1 | -1,
@@ -64,17 +58,14 @@ function orderedRegisterFacets<Edit>(
   })
 }
 
-/** The facets of `maxRegister`. */
 export function maxRegisterFacets(type: MaxRegister): EditFacets<MaxRegisterState> {
   return orderedRegisterFacets(type, 1, (edit, value) => edit.raise(value))
 }
 
-/** The facets of `minRegister`. */
 export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterState> {
   return orderedRegisterFacets(type, -1, (edit, value) => edit.lower(value))
 }
 
-/** The facets of `register`. */
 export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {
   return {
     reconcile(scope, next, keyOf) {
@@ -85,10 +76,10 @@ export function registerFacets(type: Register<Json>): EditFacets<RegisterState<J
     inverse(scope, before, after, restored) {
       const [wrote] = after
       const [now] = scope.peek()
-      // Only while the write of the change stands, or one that an undo put in its place.
+      // Undo only if the current write is that of the change, or a restored copy of it.
       if (wrote === undefined || now === undefined || (before[0] && compareDots(wrote, before[0]) === 0)) return
       if (compareDots(restored.find(wrote), now) !== 0) return
-      // As it was, whatever a schema says of it: what does not validate does not show.
+      // Restore the old value without validation. The view hides it if it is invalid.
       emitWrite(scope, before[0] === undefined ? type.view(before) : (before[0].value as Json))
       const back = scope.peek()[0]
       if (before[0] !== undefined && back !== undefined) restored.note(before[0], back)
@@ -96,7 +87,7 @@ export function registerFacets(type: Register<Json>): EditFacets<RegisterState<J
   }
 }
 
-/** The facets of `presence`. A plain next value is a `Map` or a plain object. */
+/** `reconcile` accepts a `Map` or a plain object. */
 export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<Json>> {
   return {
     reconcile(scope, next, keyOf) {
@@ -117,7 +108,7 @@ export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<J
       if (wanted.has(writer)) set(wantedAt(writer) as Json)
       else leave()
     },
-    // Slots of others that the change evicted do not come back: only their owners can fill them.
+    // Evicted values of other replicas are not restored, because only their owners can write them.
     inverse: (scope, before, after, restored) =>
       restore(ownSlot(scope), slotOf(before, scope.writer), slotOf(after, scope.writer), restored),
   }

@@ -31,7 +31,7 @@ import { noFacets, reasonsOf } from './reasons'
 
 export { showsSame } from './shows-same'
 
-// Descriptors are told apart by their tags here, and each function knows its own.
+// Each function accepts only the type with its tag.
 // biome-ignore lint/suspicious/noExplicitAny: see above
 const makers: { readonly [tag: string]: (type: any, facetsOf: FacetsOf) => EditFacets<any> } = {
   addWinsSet: dotSetFacets,

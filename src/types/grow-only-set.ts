@@ -62,7 +62,7 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
     isKeyed: true,
     bottom,
     join(a, b, _seenByA, _seenByB, owner) {
-      // A delta of one element: one path of `a`, in place when a transient builder owns it.
+      // Fast path: a delta with one element updates one path of `a`, in place if `owner` allows it.
       if (b.size === 1) return champUpdate(a, b.slots[0] as Element, isThere, owner)
       return joinChamps(a, b, { both: isThere, onlyA: null, onlyB: null })
     },
@@ -113,7 +113,6 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
   }
 }
 
-/** The state of some elements that all differ. */
 function setOf<Element extends Scalar>(elements: readonly Element[]): GrowOnlySetState<Element> {
   return champFrom(elements, elements.map(isThere))
 }

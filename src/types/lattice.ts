@@ -1,8 +1,8 @@
 /**
- * Join-semilattices over plain JSON values, their combinators, and the type that replicates one.
+ * Join-semilattices over plain JSON values, their combinators, and a register that replicates one.
  *
- * A lattice only grows: it needs no dots, survives any duplication and reordering by itself, and cannot be removed. Use
- * one for high-water marks, feature sets that only widen, progress. Left out: anything that must shrink.
+ * A lattice value only grows. It tolerates duplicates and reordering without any metadata, but can never shrink or be
+ * removed. Use one for high-water marks, progress, or feature sets that only widen.
  *
  * Source: Baquero, Almeida, Cunha & Ferreira, "Composition in state-based CRDTs" (Bulletin of EATCS 123, 2017).
  */
@@ -250,7 +250,7 @@ export function latticeRegister<S extends Storable>(lattice: Lattice<S>): Lattic
           refuse(`a state that is not below ${show(scope.read())}, as lattices only grow`, next)
         raise(scope, checked)
       },
-      // What was joined stays: a lattice cannot forget.
+      // A lattice only grows, so there is nothing to undo.
       inverse: () => undefined,
       why: () => ({ winners: [], losers: [] }),
     },

@@ -7,7 +7,10 @@ import { memoByIdentity } from '../core/base/memo'
 import type { AnyCrdt } from './contract'
 import { isStruct, shapeOf } from './shape'
 
-/** The outline of a type. If it ends in a record: its fields, ascending by name, and `true` for an `openStruct`. */
+/**
+ * A type as plain data: its outline (see `outlineOf`). If the innermost type is a struct, its fields follow, sorted by
+ * name, and `true` for an `openStruct`.
+ */
 export type Layout = readonly [outline: string, fields?: readonly FieldLayout[], isOpen?: boolean]
 export type FieldLayout = readonly [name: string, layout: Layout]
 
@@ -17,8 +20,8 @@ export const recordOutline = 'openStruct1'
 export const recordDepthMax = 32
 
 /**
- * Returns the child of a built-in container. Custom types are not looked into: they may write their children in any
- * way.
+ * Returns the child of a built-in container. Custom types are opaque, because the encoding of their children is
+ * unknown.
  */
 function elementOf({ tag, children }: AnyCrdt): AnyCrdt | undefined {
   return /^(orMap|list|movableList|tree)$/.test(tag) ? children[0]?.[1] : undefined

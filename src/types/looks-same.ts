@@ -1,6 +1,4 @@
-/**
- * Tells whether a user could see a difference, for undo.
- */
+/** Compares views, so that undo can skip steps without a visible effect. */
 import type { AnyCrdt } from './contract'
 
 /** Compares two views, without recursion: a tree can be very deep. */
@@ -28,7 +26,7 @@ export function showsSameWhole(type: AnyCrdt, a: unknown, b: unknown): boolean {
   return a === b || (lengthOf(type, a) === lengthOf(type, b) && looksSame(type.view(a), type.view(b)))
 }
 
-/** By shape, so that undo does not ship the code of sequences. */
+/** Reads the length from the state's structure, so that undo does not bundle the code of sequences. */
 function lengthOf({ tag }: AnyCrdt, state: unknown): number | undefined {
   const text = /^(text$|rich(Text|Document))/.test(tag) && [state].flat()[0]
   return (text as { readonly root?: { readonly visible: number } } | undefined)?.root?.visible

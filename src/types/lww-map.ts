@@ -62,7 +62,7 @@ export function lwwMap<T>(options?: SchemaOptions<T>): LwwMap<T> {
   return options === undefined ? (plainMap() as LwwMap<unknown> as LwwMap<T>) : makeMap(options)
 }
 
-/** All maps without a schema are of one type, so that schemas of stores can be compared by their types. */
+/** All maps without a validator share one object, so that store schemas can be compared by identity. */
 const plainMap = /* @__PURE__ */ once(() => makeMap<Storable>(undefined))
 
 function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
@@ -77,7 +77,7 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
     kind: 'causal',
     children: [],
     isKeyed: true,
-    // Keys that only deletes are left of show nothing.
+    // A deleted key still has an entry, which must not count.
     alive(state) {
       for (const [, now] of champEntries(state)) if (shows(now)) return true
       return false
@@ -108,7 +108,7 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
 
 type Cell<T> = DotFun<T | undefined>
 
-/** What stands under a key: a register that a delete sets to undefined. */
+/** Creates the type stored under each key: a register that a delete sets to undefined. */
 function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
   return dotFunType<T | undefined, T | undefined, unknown>({
     tag: 'lwwMapCell',
@@ -123,7 +123,7 @@ function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 
         live.length > 0 &&
         latestEntry(live)?.value === undefined &&
         live.every(entry => hasSeen(horizon, entry.id, entry.counter))
-      // A stable delete with nothing unstable beside it hides nothing any more.
+      // Once all replicas have seen all writes of a deleted key, the delete has nothing left to hide.
       return isDeleted ? state.filter(entry => !isLive(entry)) : withoutLosers(state, horizon, rule)
     },
   })

@@ -69,7 +69,8 @@ export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegis
 }
 
 /**
- * Of stable writes the winner suffices, and the one that a rule lets show: whatever comes later replaces all of them.
+ * Drops the losers among the writes that all replicas have seen, because any later write replaces them all. It keeps
+ * the winner, and the latest write that passes validation.
  */
 export function withoutLosers<T>(
   state: LwwRegisterState<T>,

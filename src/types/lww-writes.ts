@@ -1,7 +1,6 @@
 /**
- * The writes of an `lwwMap`. They compute the next state themselves, which saves joining it with their delta.
- *
- * Writes wait until something else uses the change. If many have waited, their trie is built at once.
+ * Writes compute the next state directly, which saves a join. They are buffered until the change is next used, so that
+ * a large batch can build its trie at once.
  */
 
 import { compareDots } from '../clocks/dot'

@@ -85,7 +85,7 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
   return options === undefined ? type : { ...type, schema: options.schema }
 }
 
-/** The register that stands under a key. */
+/** Creates the type stored under each key. */
 function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
   return schema === undefined ? (mvRegister() as unknown as MvRegister<T>) : mvRegister({ schema } as SchemaOptions<T>)
 }

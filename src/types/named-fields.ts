@@ -1,10 +1,10 @@
 /**
- * Writes the named form: bytes that describe their own fields, and are equal in all versions of a program.
+ * Writes the named form: bytes that describe their own fields, and are equal in all schema versions.
  *
  * It starts like an `openStruct` with one field, {@link namedMark}, so releases that cannot read it ask for an upgrade.
- * The outline of the type and the state follow. Each record is a list of its non-empty fields, ascending by name and
- * outline. A field starts with a number: 0 if its name and outline follow, 1 for the same if the writer has two types
- * under that name, else 2 + its index in the order of first use.
+ * The type's description (see `outlineOf`) and the state follow. Each struct is a list of its non-empty fields, sorted
+ * by name and outline. A field starts with a number: 0 if its name and outline follow, 1 for the same if the writer has
+ * two types under that name, and otherwise 2 + its index by first use.
  */
 
 import type { RecordWriter, Writer } from '../codec/format'
@@ -17,9 +17,12 @@ import type { ProductState } from './product'
 /** The name of a field that no program has. */
 export const namedMark = '\u0001'
 
-/** Stands before the fields if they hold a date. No release of 0.1 reads dates, so each waits at this unknown field. */
+/**
+ * Precedes the fields if they contain a date. Meldkit 0.1 cannot read dates, and waits for an upgrade at this unknown
+ * field.
+ */
 export const dateField = '\u0002'
-/** That name as a key of `value-writer.ts`. */
+/** `dateField`, encoded as a key. */
 export const dateMark = [0x11, 2] as const
 
 /** Returns a descriptor that writes the named form, for `encode`. It is of no use for anything else. */
@@ -40,7 +43,7 @@ export const namedForm: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIdent
       writer.writeRecord = undefined
       writer.end()
       writer.end()
-      // Every reader of this form also reads bytes among values.
+      // Every release that reads this form supports `Uint8Array`, so only dates need a marker.
       writer.markBytes?.(start, [], dateMark)
     },
   }),
@@ -53,10 +56,10 @@ export function namedRecords(): RecordWriter {
 }
 
 /**
- * Writes a record by name. `index` has the fields written so far, if all records are written by name.
+ * Writes a struct by name. If all structs are written by name, `index` has the fields written so far.
  *
- * Names amid positions are fine for hashes and sizes, but cannot be read back: `needsForm` tells encoders to start
- * over.
+ * A mix of named and positional structs works for hashes and sizes, but cannot be decoded. `needsForm` then makes the
+ * encoder restart.
  */
 export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState, index?: Map<string, number>): void {
   const { children } = record

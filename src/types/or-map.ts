@@ -126,7 +126,7 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOp
 
 type Slot = ProductState
 
-/** The type of what stands under a key: its marks and the child, a product like a struct. */
+/** The type stored under each key: a pair of the row's marks (`row-marks.ts`) and its child. */
 export interface SlotType extends Crdt<Slot, unknown, unknown, 'causal'> {
   readonly rule: ConflictRule
 }
@@ -150,9 +150,7 @@ function isHidden(row: Slot): boolean {
   return isMarked(row) && !isPresent(row)
 }
 
-/**
- * What hides under an absent key, marks of removals, stays: it must go on to win, and taking it away would be an edit.
- */
+/** Does nothing for an absent key. Its deletion marks must keep winning, and removing them would count as an edit. */
 function removeRow(scope: Scope<Slot>, slot: SlotType): void {
   if (!slot.alive(scope.peek())) return
   if (slot.rule === undefined) emitClear(scope, slot)

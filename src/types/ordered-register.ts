@@ -1,8 +1,8 @@
 /**
- * What `maxRegister` and `minRegister` share: a register of numbers in which the one that goes furthest shows.
+ * The implementation of `maxRegister` and `minRegister`.
  *
- * It keeps the dots of its writes although a maximum needs none: under a removed key only the writes that the remover
- * had seen go away, and then a write that went less far has to show again.
+ * It keeps concurrent writes, although a maximum alone would not need them. Deleting a map key removes only the writes
+ * that its author has seen, and a less extreme concurrent write must then become visible.
  */
 
 import { checkValue } from '../codec/check-value'
@@ -13,7 +13,7 @@ import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
 /** The state of a max or min register: the writes that no more extreme write has seen. */
 export type OrderedRegisterState = DotFun<number>
 
-/** The descriptor; `way` is 1 if larger numbers go further, -1 if smaller ones do. */
+/** Creates the type. `sign` is 1 for a maximum and -1 for a minimum. */
 export function orderedRegister<Edit>(
   tag: string,
   way: 1 | -1,
@@ -39,7 +39,7 @@ export function orderedRegister<Edit>(
       return typeof value === 'number' ? value : reader.refuse('a number', value)
     },
   })
-  // A write must not replace a value that a rejected change had removed: that value may go further.
+  // A write must not replace a value that a rejected change had removed, because that value may be more extreme.
   return { ...type, rebase: delta => delta }
 }
 

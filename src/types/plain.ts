@@ -1,8 +1,8 @@
 /**
- * Plain next values for `reconcile`: which shape is which, and where they differ from what is there.
+ * Validates the plain values passed to `reconcile`, and finds where they differ from the current view.
  *
- * The facets of types share this, so that each wrong shape is refused in one way, and parts that are the very object
- * that the view holds are not looked into. Left out: the values that registers hold, see `codec/value.ts`.
+ * All types share this, so they report a wrong shape alike, and skip parts that are identical to the view's. For the
+ * values in registers, see `codec/value.ts`.
  */
 
 import { checkValue } from '../codec/check-value'
@@ -11,12 +11,12 @@ import { InvariantError, show, showKind } from '../core/base/error'
 import type { Scalar } from '../core/collections/key'
 import type { KeyOf } from './contract'
 
-/** What the facets need of a map, be it a `Map` or the view of one. */
+/** A `Map`, or the view of a replicated map. */
 export type MapLike = Pick<ReadonlyMap<string, unknown>, 'get' | 'has' | 'entries' | 'size'>
-/** What the facets need of a set. */
+/** A `Set`, or the view of a replicated set. */
 export type SetLike = Pick<ReadonlySet<Scalar>, 'has' | 'keys' | 'size'>
 
-/** A map with text keys: a `Map`, the view of a map, a plain object, or an array of records told apart by `keyOf`. */
+/** Accepts a `Map`, the view of a map, a plain object, or an array of records whose keys come from `keyOf`. */
 export function readMap(next: unknown, keyOf: KeyOf): MapLike {
   if (hasMethods(next, 'get', 'has', 'entries')) return next as unknown as MapLike
   if (Array.isArray(next)) return readRecords(next, keyOf)
@@ -24,13 +24,13 @@ export function readMap(next: unknown, keyOf: KeyOf): MapLike {
   return refuse('a Map, a plain object, or an array of records and a key', next)
 }
 
-/** A set: a `Set`, the view of a set, or an array. */
+/** Accepts a `Set`, the view of a set, or an array. */
 export function readSet(next: unknown): SetLike {
   if (hasMethods(next, 'has', 'keys') && !hasMethods(next, 'get')) return next as unknown as SetLike
   return Array.isArray(next) ? new Set<Scalar>(next) : refuse('a Set or an array', next)
 }
 
-/** A plain object with some of the fields `names`. */
+/** Accepts a plain object with any subset of the fields in `names`. */
 export function readStruct(next: unknown, names: ReadonlySet<string>): Readonly<Record<string, unknown>> {
   if (!isPlainObject(next)) return refuse('a plain object', next)
   for (const name of Object.keys(next as object))
@@ -38,7 +38,7 @@ export function readStruct(next: unknown, names: ReadonlySet<string>): Readonly<
   return next as Record<string, unknown>
 }
 
-/** The keys under which `next` is absent, new or another object than in `now`; fewer where `keyOf` knows better. */
+/** Returns the keys that were added, removed or replaced (`!==`). A hint in `keyOf` saves the comparison. */
 export function changedKeys(now: MapLike, next: MapLike, keyOf: KeyOf): Iterable<string> {
   return (keyOf.changed?.(now, next) as Iterable<string> | undefined) ?? compareMaps(now, next)
 }
@@ -48,7 +48,7 @@ export function changedElements(now: SetLike, next: SetLike, keyOf: KeyOf): Iter
   return keyOf.changed?.(now, next) ?? compareSets(now, next)
 }
 
-/** Reads one part of a next value; when it throws, `keyOf.path` tells where. */
+/** Runs `read` with one more step on `keyOf.path`. If it throws, the step stays there for the error message. */
 export function reconcilePart(keyOf: KeyOf, step: unknown, read: () => void): void {
   keyOf.path?.push(typeof step === 'string' || typeof step === 'number' ? step : show(step))
   read()
@@ -60,7 +60,7 @@ export function storedValue(keyOf: KeyOf | undefined, next: unknown, now?: unkno
   return keyOf?.restoreBytes?.(next, now) ?? next
 }
 
-/** An item of a next list of values, checked. */
+/** Validates an item of a list. An error includes its index. */
 export function checkItem(item: unknown, index: number, keyOf: KeyOf): unknown {
   let checked: unknown
   reconcilePart(keyOf, index, () => {
@@ -69,7 +69,7 @@ export function checkItem(item: unknown, index: number, keyOf: KeyOf): unknown {
   return checked
 }
 
-/** Says that a next value has the wrong shape. */
+/** Throws for a value of the wrong shape. */
 export function refuse(expected: string, got: unknown): never {
   throw new InvariantError('value', `Expected ${expected}, got ${showKind(got)}. Nothing was written.`, got)
 }
@@ -85,7 +85,7 @@ function readRecords(items: readonly unknown[], keyOf: KeyOf): MapLike {
   return records
 }
 
-// A key or an element of a wrong type counts as changed: then it is looked at, and refused.
+// A key or element of the wrong type counts as changed, so that the caller validates and rejects it.
 function* compareMaps(now: MapLike, next: MapLike): Iterable<string> {
   for (const [key] of now.entries()) if (!next.has(key)) yield key
   for (const [key, value] of next.entries())
@@ -98,7 +98,7 @@ function* compareSets(now: SetLike, next: SetLike): Iterable<Scalar> {
     if ((typeof element === 'object' && element !== null) || !now.has(element)) yield element
 }
 
-// The views of maps and sets are facades, not instances of Map and Set, so they are known by their methods.
+// Views of maps and sets are not instances of Map and Set, so they are recognized by their methods.
 function hasMethods(value: unknown, ...names: readonly string[]): value is object {
   if (typeof value !== 'object' || value === null) return false
   return names.every(name => typeof (value as Record<string, unknown>)[name] === 'function')

@@ -1,6 +1,4 @@
-/**
- * Who is here, and with what: one slot for each writer, which only the writer itself fills.
- */
+/** Presence, like awareness in Yjs: each replica has one slot that only it can set. */
 
 import { hlcTick, type Stamp, stamp } from '../clocks/hlc'
 import type { ReplicaId } from '../clocks/replica-id'
@@ -75,7 +73,7 @@ export function presence<T extends Storable = Json>(): Presence<T> {
 
 const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__PURE__ */ memoByIdentity(
   <T>(state: PresenceState<T>) => {
-    // Entries ascend by id, then counter, so the newest of an id comes last and takes the place of the first.
+    // Entries ascend by id and counter, so each replica's newest entry overwrites its older ones.
     return frozenMap(liveEntries(state).map(entry => [entry.id, entry.value as T]))
   },
 )
@@ -92,7 +90,7 @@ export function slotOf<T>(state: PresenceState<T>, id: ReplicaId): PresenceState
   )
 }
 
-/** The scope of what the writer itself has written. */
+/** Returns a scope that contains only the writer's own entries. */
 export function ownSlot<T>(scope: Scope<PresenceState<T>>): Scope<PresenceState<T>> {
   return childScope(
     scope,

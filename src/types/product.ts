@@ -30,7 +30,7 @@ export type ProductParts = Omit<
  */
 export function productParts(children: readonly AnyCrdt[]): ProductParts {
   const bottom: ProductState = children.map(child => child.bottom as unknown)
-  /** Applies `next` to each child; `keep` itself, or bottom, when that is what comes out. */
+  /** Computes each part with `next`. Reuses `keep` or `bottom` if the result equals it. */
   const build = (keep: ProductState, next: (child: AnyCrdt, i: number) => unknown): ProductState => {
     const parts = children.map(next)
     return same(parts, keep) ? keep : same(parts, bottom) ? bottom : parts
@@ -40,7 +40,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
     bottom,
     join(a, b, seenByA, seenByB, owner) {
       if (a === b && keepsShared(seenByA, seenByB)) return a
-      // Most deltas touch one part: nothing is built before something differs.
+      // Most deltas touch one part, so copy only at the first difference.
       let joined: unknown[] | undefined
       for (let i = 0; i < children.length; i++) {
         if (a[i] === bottom[i] && b[i] === bottom[i]) continue

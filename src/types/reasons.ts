@@ -1,5 +1,5 @@
 /**
- * Explains the value of a type: the facets `why` and `part`.
+ * Implements `why` for the built-in types. A type's "reasons" are its `why` and `part` functions.
  *
  * Every store has these, because `handle.why()` is synchronous. So this file imports no code of a particular type, and
  * is separate from reconcile and undo (`facets.ts`), which a store loads on first use.

@@ -1,6 +1,6 @@
 /**
- * Treats the declared and the carried fields of a record alike, so that undo does the same in every version of a
- * program.
+ * Treats a struct's declared fields and those that it carries for other schema versions (`carried.ts`) alike, so that
+ * undo has the same effect in every version.
  */
 
 import { emptyContext } from '../clocks/causal-context'
@@ -53,7 +53,7 @@ export function attempt(edit: () => void): boolean {
   }
 }
 
-/** Writes what a state shows into an empty place, under fresh dots. */
+/** Copies the visible content of a state into an empty scope, as new writes. */
 export function copyState(
   scope: Scope<unknown>,
   type: AnyCrdt,
@@ -72,7 +72,7 @@ export function copyState(
     return
   }
   const facets = facetsOf(type)
-  // What cannot be taken back to what it was can grow to it.
+  // A type that only grows has no undo, but `reconcile` can raise it to the value.
   const grow = (): void => facets.reconcile(scope, type.view(state), () => undefined)
   if (type.kind !== 'causal') grow()
   else {
@@ -81,7 +81,7 @@ export function copyState(
   }
 }
 
-/** Returns a `Restored` for one undo that no history follows. */
+/** Returns a `Restored` for a single undo outside any history. */
 export function newRestored(): Restored {
   const dots = new Map<string, Dot>()
   return { find: dot => dots.get(dotText(dot)) ?? dot, note: (from, to) => void dots.set(dotText(from), to) }
@@ -94,8 +94,8 @@ function clearedOf(type: AnyCrdt, state: unknown): unknown {
 }
 
 /**
- * Returns true if a causal part shows something. The kind of a record does not tell: it depends on which fields are
- * declared.
+ * Returns true if a removable part has visible content. A struct's `kind` is not enough: it covers only declared
+ * fields.
  */
 export function hasRemovable(type: AnyCrdt, state: unknown): boolean {
   if (!isPlainRecord(type)) return type.kind === 'causal' && type.alive(state)

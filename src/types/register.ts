@@ -1,8 +1,8 @@
 /**
- * The plain value: a register that keeps one write.
+ * A register that stores only the winning write.
  *
- * It keeps nothing of the others, so a write cannot be taken back to show what was there before: a lattice. It is for
- * data whose writers wait for each other, as behind a quorum; else see `lww-register.ts`.
+ * It discards the losers, so a write cannot be removed to reveal them. Use it where writers coordinate, as with a
+ * quorum. Otherwise see `lww-register.ts`.
  */
 import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
@@ -87,7 +87,7 @@ export function emitWrite<T>(scope: Scope<RegisterState<T>>, value: T): void {
   scope.emit([dotEntry(scope.writer, scope.take(), scope.stamp, value)])
 }
 
-/** Whether `a` holds a write, and `b` none or one before it. */
+/** Returns true if `a` has a write, and `b` has none or an earlier one. */
 function wins<T>([a]: RegisterState<T>, [b]: RegisterState<T>): boolean {
   if (a === undefined || b === undefined) return a !== undefined
   return a.stamp > b.stamp || (a.stamp === b.stamp && compareDots(a, b) > 0)

@@ -84,7 +84,7 @@ export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> 
 
 type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
 
-/** What stands under an element. */
+/** Creates the type stored for each element. */
 function removeWinsFlag(): RemoveWinsFlag {
   return dotFunType<boolean, boolean, (on: boolean) => void>({
     tag: 'removeWinsSetCell',
@@ -98,7 +98,7 @@ function removeWinsFlag(): RemoveWinsFlag {
     },
     compact(state, horizon) {
       const live = liveEntries(state)
-      // A remove goes when all beside it is stable as well: it may be hiding an add that is not.
+      // A remove may hide a concurrent add, so it is dropped only when all writes of the element are stable.
       const goes = live.length > 0 && !isOn(state) && live.every(({ id, counter }) => hasSeen(horizon, id, counter))
       if (!goes) return state
       return live.length === state.length ? emptyDotFun() : state.filter(entry => !isLive(entry))

@@ -1,6 +1,4 @@
-/**
- * A counter that goes up and down, and whose counts can be taken away by who has seen them.
- */
+/** A counter that goes up and down. A reset removes only the counts that it has seen. */
 import { emptyReplicaMap } from '../clocks/replica-map'
 import { type Crdt, emitClear } from './contract'
 import { addCount, type CounterRow, type CounterState, checkStep, clearRows, counterType } from './counter-rows'

@@ -1,8 +1,8 @@
 /**
- * The dot store that says whether a row of a map or a movable list is present. See docs/internals/rows.md.
+ * Row marks: the writes that determine if a row of a map or movable list is present. See docs/internals/rows.md.
  *
- * Without `onConflict` it holds only the dots that created the row. With it, edits leave a mark too, and a deletion
- * only hides the row.
+ * Without `onConflict`, only creating a row leaves a mark. With it, edits leave one too, and a deletion only hides the
+ * row.
  */
 
 import { hasSeen } from '../clocks/causal-context'
@@ -14,7 +14,7 @@ import { type DotEntry, dotEntry, isLive, liveEntries, replacing } from './dot-f
 import { enableWinsFlag } from './enable-wins-flag'
 import { type ProductState, partScope } from './product'
 
-/** By their stored numbers. A creation has no value. A deletion is 1, which `removal-writer.ts` takes for a removal. */
+/** Indexed by their encoded number. A creation has no value. A deletion must be 1, which `removesOnly` relies on. */
 const kinds = [undefined, 'deleted', 'edited', 'kept'] as const
 type MarkKind = (typeof kinds)[number]
 
@@ -43,7 +43,7 @@ export function isMarked(row: Row): boolean {
   return (row[0] as readonly Mark[]).some(hasKind)
 }
 
-/** Returns true if a creation of the row stands, so its content has not been cleared. */
+/** Returns true if the row has a live creation mark, which means that its content has not been cleared. */
 export function isCreated(row: Row): boolean {
   return (row[0] as readonly Mark[]).some(mark => !hasKind(mark) && isLive(mark))
 }
@@ -80,7 +80,7 @@ export function editing(scope: Scope<Row>, rule: ConflictRule): Scope<Row> {
   if (rule === undefined) return scope
   return marking(scope, (delta, counter) => {
     const row = scope.peek()
-    // A row that is only just created needs no mark. One that has no creation would be hidden by it.
+    // A row that this edit creates needs no edit mark. Without a creation mark, an edit mark would hide the row.
     if (!isCreated(row)) return delta
     const kind = rule === 'keep' && isPresent(row) ? 'kept' : 'edited'
     return delta.with(0, replacing(marksOf(row, kind), dotEntry(scope.writer, counter, 0, kind)))
@@ -96,13 +96,13 @@ export function contentOf(scope: Scope<Row>, bottom: Row, rule: ConflictRule): S
 export function isExpired(row: Row, horizon: Horizon): boolean {
   if (!isMarked(row) || isPresent(row)) return false
   const { isOpen, keepsAfter = Number.POSITIVE_INFINITY } = horizon
-  // Without a deletion, its creation may still be on the way from a client.
+  // If the row has no deletion, a client may still send its creation.
   if (isOpen && marksOf(row, 'deleted').length === 0) return false
   const marks: readonly Mark[] = liveEntries(row[0] as readonly Mark[])
   return marks.every(({ id, counter, time = 0 }) => hasSeen(horizon, id, counter) && time <= keepsAfter)
 }
 
-/** Returns the type of the marks. A store of creations alone has the bytes of a flag. */
+/** Returns the type of the marks. If they are all creations, they are encoded like a flag. */
 export function marksType(): AnyCausalCrdt {
   const flag: AnyCausalCrdt = enableWinsFlag()
   return {

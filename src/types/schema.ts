@@ -1,11 +1,8 @@
 /**
- * Validators for values from outside, by the interface that validation libraries share.
+ * Validates register values with any library that implements Standard Schema, version 1 (standardschema.dev).
  *
- * A validator runs on local writes and when a value is read, never in a join: what one replica refused to merge,
- * another would have, and the two would differ for ever. Left out: validators that answer later, since edits and views
- * do not wait.
- *
- * Source: the Standard Schema specification, version 1 (standardschema.dev), of which this is the part that is needed.
+ * A validator runs on local writes and on reads, never in a merge: replicas that rejected different writes would
+ * diverge. It must be synchronous, because edits and views are.
  */
 
 import { checkValue } from '../codec/check-value'
@@ -46,21 +43,21 @@ export interface SchemaOptions<Output> {
   readonly schema: StandardSchema<Output>
 }
 
-/** What becomes of a register's values. */
+/** The validation of a register's values. */
 export interface ValueRule<T> {
-  /** The form in which a value is stored, or a throw. */
+  /** Returns the value to store, or throws if it is invalid. */
   store(value: T): T
-  /** Whether a stored value may show. */
+  /** Returns true if a stored value is valid, and therefore visible. */
   shows(entry: { readonly value: unknown }): boolean
 }
 
-/** The rule of a schema; without one, all JSON is stored and shows. */
+/** Without a schema, every storable value is valid. */
 export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
   if (schema === undefined) return { store: value => checkValue(value), shows: () => true }
   return {
     store(value) {
       const stored = checkValue(accepted(schema, value))
-      // What is stored is validated again wherever it is read, so a schema must accept what it gives.
+      // Stored values are validated again on reads, so a schema must accept its own output.
       accepted(schema, stored, 'its own output ')
       return stored as T
     },
@@ -68,7 +65,7 @@ export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
   }
 }
 
-/** The entries of a dot store that a rule lets show; what a delete wrote, undefined, always does. */
+/** Returns the entries with valid values. A delete, which writes undefined, is always valid. */
 export function shown<Entry extends { readonly value: unknown }>(
   entries: readonly Entry[],
   { shows }: Pick<ValueRule<never>, 'shows'>,

@@ -1,6 +1,4 @@
-/**
- * The wire identity of a type: what two programs must agree on to read each other's bytes.
- */
+/** Describes types on the wire, so that programs can check and read each other's bytes. */
 import { memoByIdentity } from '../core/base/memo'
 import { hashKey } from '../core/collections/key'
 import type { AnyCrdt } from './contract'
@@ -23,12 +21,11 @@ export const shapeOf: (type: AnyCrdt) => string = /* @__PURE__ */ memoByIdentity
   return `${named}(${children.join(',')})`
 })
 
-/** The number that stands for the type in messages. */
+/** Returns the hash that identifies a type in messages. */
 export function fingerprintOf(type: AnyCrdt): number {
   return hashKey(shapeOf(type), 0) >>> 0
 }
 
-/** Whether a type is a record: then all its children are there, whatever is written. */
 export function isStruct(type: AnyCrdt): boolean {
   return type.tag === 'struct' || type.tag === 'openStruct'
 }

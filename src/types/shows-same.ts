@@ -1,6 +1,4 @@
-/**
- * Tells whether two states show the same, without computing the views of what they share. Undo loads it on demand.
- */
+/** Compares the views of two states, and skips the parts that the states share. Undo loads this on demand. */
 import type { Champ } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'

@@ -64,7 +64,7 @@ export function struct<const F extends Fields>(fields: F): Struct<F> {
   return type
 }
 
-/** All of a record's descriptor but its identity: with its codec, that of {@link struct}. */
+/** Creates the members that `struct` and `openStruct` share. The codec is the positional one of {@link struct}. */
 function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' | 'version'> {
   const names = Object.keys(fields).sort()
   for (const name of names) {
@@ -101,7 +101,7 @@ function structParts<const F extends Fields>(fields: F): Omit<Struct<F>, 'tag' |
 /** The key under which the mutators of a record hold their scope. */
 export const scopeOf: unique symbol = /* @__PURE__ */ Symbol('scope')
 
-/** The maker of a struct's mutators: one prototype per descriptor, whose getters make a child's mutators when asked. */
+/** Creates a struct's `edit` function. Getters on a shared prototype create a field's mutators on access. */
 export function editOf(
   names: readonly string[],
   child: (scope: Scope<StructState>, i: number) => unknown,
@@ -123,9 +123,8 @@ export function editOf(
 }
 
 /**
- * Stands before the fields where one of them holds bytes among its values: a key as in `value-writer.ts`, of a field
- * that no program has. Earlier releases cannot read bytes; they take it for a field that only a newer program knows,
- * and wait.
+ * A reserved field name, and its encoding as a key. It precedes the fields if they contain a `Uint8Array`. Earlier
+ * releases cannot read those: they see an unknown field, and wait for an upgrade.
  */
 const bytesField = '\0'
 const bytesMark = [0x11, 0] as const
@@ -224,7 +223,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
     }
     if (name === namedMark && previous === undefined && schemas !== undefined) {
       named = schemas().readNamed(record, reader, mark === dateField) as StructState
-      // Bytes need no mark in that form, so theirs is refused below.
+      // The named form needs no marker for bytes, so the check below rejects one.
       mark = mark === true
       return
     }
@@ -252,7 +251,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
   return named ?? withCarried(record, state, carried)
 }
 
-/** The number that stands for a child's type: 28 bits, which take 4 bytes. */
+/** Identifies a child's type with 28 bits, which fit in a varint of 4 bytes. */
 function identityOf(child: AnyCrdt): number {
   return fingerprintOf(child) >>> 4
 }

@@ -14,8 +14,8 @@ import { hiddenIn } from './view-source'
 /** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
 
-// Source: Young, "Versioning in an Event Sourced System" (2016), on upcasters. We upcast the view instead of each
-// event, once per version of the state.
+// Source: Greg Young's book "Versioning in an Event Sourced System" (2016). We upcast the view instead of each event,
+// once per version of the state.
 /**
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *
@@ -38,7 +38,7 @@ export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Ed
  * @see docs/schema-evolution.md
  */
 export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value<T>) => Next): Upcast<T, Next> {
-  /** The views that upcast values were made from, since only those lead to carried fields. */
+  /** Maps each result to its original view, because only that links to the fields of other schema versions. */
   const originals = new WeakMap<object, unknown>()
   const compute = (state: State<T>): Next => {
     const original = type.view(state) as Value<T>

@@ -1,12 +1,9 @@
-/**
- * Links the view of a record to the fields that it carries, so that `reconcile` can transfer what the view does not
- * show.
- */
+/** The view of a record links to its carried fields, so that `reconcile` can copy data that the view does not show. */
 
 import { OnObject } from '../core/base/attached'
 import type { CarriedField } from './carried'
 
-/** What a view of a record stands for, besides its properties. */
+/** The hidden data of a record's view, with which `reconcile` also copies its carried fields. */
 export interface ViewSource {
   /** The bottom of the record type, which identifies it. */
   readonly bottom: object

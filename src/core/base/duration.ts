@@ -1,7 +1,7 @@
 /**
- * Lengths of time as people write them, in milliseconds.
+ * Parses durations such as `10s`. A bare number means milliseconds.
  *
- * A bare number is milliseconds. Left out: months and years, which have no fixed length, and sums such as `1h30m`.
+ * Months and years are not supported, because their length varies. Neither are sums such as `1h30m`.
  */
 import { invariant, show } from './error'
 
@@ -39,7 +39,7 @@ function parse(text: string): number {
   const parts = textForm.exec(text)
   if (parts === null) return NaN
   const [, whole = '', fraction = '', unit = ''] = parts
-  // Digits without the point, times the unit, over the scale: a whole number exactly when the true value is.
+  // Multiply as integers and divide last, so that rounding errors cannot create a fraction.
   let scale = 1
   for (let i = 0; i < fraction.length; i++) scale *= 10
   const scaled = Number(whole + fraction) * (unitsMs[unit] as number)

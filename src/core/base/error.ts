@@ -53,9 +53,7 @@ export class InvariantError extends Error {
   }
 }
 
-/**
- * The text of a value for a message: JSON where it can be, cut at 80 characters, never a throw.
- */
+/** Formats a value for a message: as JSON if possible, and cut at 80 characters. Never throws. */
 export function show(value: unknown): string {
   try {
     const shown = typeof value === 'object' || typeof value === 'string' ? JSON.stringify(value) : String(value)
@@ -71,9 +69,9 @@ export function invariant(fact: boolean, code: InvariantCode, message: () => str
 }
 
 /**
- * Returns `message`. A production bundle has the details in its place, or else the values in the message, and a link to
- * the section of docs/errors.md (see scripts/short-messages.mjs). Not for texts that users see or programs read, such
- * as the reason of an outcome.
+ * Marks a message for developers, and returns it. A production bundle replaces it with the details, or else its
+ * interpolated values, and a link to that section of docs/errors.md (see scripts/short-messages.mjs). Do not use it for
+ * text that users see or programs read, such as the reason of an outcome.
  */
 export function explained(_section: string, message: string, ..._details: unknown[]): string {
   return message
@@ -90,15 +88,13 @@ export function kindOf(value: unknown): string {
     : 'an object with a custom prototype'
 }
 
-/**
- * The text of a value as `show` has it, but for what JSON shows nothing or something else of: a Map, a Date, a bigint.
- */
+/** Like `show`, but names the kind of a value that JSON would misrepresent, such as a Map, a Date or a bigint. */
 export function showKind(value: unknown): string {
   const kind = kindOf(value)
   return kind === 'a bigint' || (/^an? [A-Z]/.test(kind) && !Array.isArray(value)) ? kind : show(value)
 }
 
-/** The text of a path; a long one is cut in the middle. */
+/** Formats a path such as `a.b[0]`. A long path is cut in the middle. */
 export function pathText(path: readonly (string | number)[]): string {
   const text = path
     .map((step, i) => {
@@ -110,14 +106,14 @@ export function pathText(path: readonly (string | number)[]): string {
   return text.length > 200 ? `${text.slice(0, 100)}…${text.slice(-100)}` : text
 }
 
-/** Runs `write`. What it says of a refused value begins with the place: `customers: Cannot save …`. */
+/** Runs `write`, and prefixes an error about an invalid value with a label: `customers: Cannot save …`. */
 export function named<Result>(place: () => string, write: () => Result): Result {
   try {
     return write()
   } catch (error) {
     const name = error instanceof InvariantError && error.code === 'value' ? place() : ''
     if (name === '') throw error
-    // The same error, so that its stack still leads to the line that wrote.
+    // Rethrow the same error, so that its stack still points to the write.
     const { message, stack = '' } = error as InvariantError
     const whole = `${name}: ${message}`
     throw Object.assign(error as InvariantError, { message: whole, stack: stack.replace(message, () => whole) })

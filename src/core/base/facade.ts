@@ -1,26 +1,24 @@
 /**
- * Facades: frozen objects that read from a structure behind them. Tools that look into an object find its content
- * there, and cloning it fails with a hint.
+ * Facades: frozen objects that present a persistent structure as a collection.
  *
- * `structuredClone` (and so `postMessage` and IndexedDB), `deepEqual` and the console of Node look at own properties
- * only; without any, all facades would be `{}` to them. Left out: being cloned, for which the language has no hook.
+ * `structuredClone` (and so `postMessage` and IndexedDB), `deepEqual` and Node's console only read own properties, and
+ * would see `{}`. So each facade has a `content` getter. Cloning cannot be customized, so it fails with a hint.
  */
 
-/** Where a facade keeps what it reads from; tools do not see it. */
+/** The hidden property that holds the underlying structure. */
 export const source: unique symbol = /* @__PURE__ */ Symbol('source')
 
-/** What the methods of a facade need. */
+/** The `this` of a facade's methods. */
 export interface Facade<Of> {
   readonly [source]: Of
 }
 
-/** The one method that is asked for here. */
 interface Shown {
-  /** All that the facade shows, as a Map, Set or array. */
+  /** Returns the whole content as a native Map, Set or array. */
   toContent(): unknown
 }
 
-/** Stands in each facade, so that cloning throws a DataCloneError, of which this text is a part. */
+/** Functions cannot be cloned. Each facade holds this one, so the DataCloneError quotes its text. */
 const hint = (): string => 'A view cannot be cloned. Use JSON.parse(JSON.stringify(view)) instead.'
 
 const content: PropertyDescriptor & ThisType<Shown> = {
@@ -30,7 +28,7 @@ const content: PropertyDescriptor & ThisType<Shown> = {
   },
 }
 
-/** Makes the maker of facades with these methods, among them `toContent`. */
+/** Returns a factory for facades with these methods. */
 export function facadeMaker<Of>(methods: Shown & ThisType<unknown>): (of: Of) => object {
   // A literal with a prototype and a getter would take ten times as long, and five times the memory.
   class View {

@@ -1,30 +1,30 @@
 /**
- * How many bytes of memory an immutable value takes, about: what it shares with other values counts in full.
+ * Estimates the memory of an immutable value. Parts that it shares with other values count in full.
  *
- * Large parts are remembered by identity, as in `memo.ts`, so after a change only what is new is counted. Lists that
- * versions share only grow at their end: then the new items are added.
+ * The sizes of large parts are cached by identity, so after a change only new parts are visited. Arrays that versions
+ * share only grow at their end, so their cached size is extended.
  */
 
-/** The property of an object, whose other ones are computed from it, that is counted for it. */
+/** If an instance has this property, only its value is measured. The other properties are derived from it. */
 export const heapPart: unique symbol = /* @__PURE__ */ Symbol('part')
 
 interface Counted {
-  /** Of a list, how many of its items were counted. */
+  /** For an array, the number of items that were counted. */
   readonly length: number
   readonly bytes: number
 }
 
 const known = /* @__PURE__ */ new WeakMap<object, Counted>()
-/** Smaller parts are counted again, which takes less time and memory than to remember them. */
+/** Measuring smaller parts again is cheaper than caching them. */
 const rememberedMin = 512
 const listMin = 8
 
 const objectBytes = 16
 const slotBytes = 8
-/** Most short texts are keys and names, with one byte for each letter. */
+/** Short strings are mostly keys and names, with one byte per character. Longer ones count two. */
 const shortText = 64
 
-/** The bytes of a value in memory. A text of more than 64 letters counts two bytes for each. O(what is new). */
+/** Returns the estimated bytes. O(uncached parts). */
 export function heapSize(of: unknown): number {
   if (typeof of === 'string') return objectBytes + of.length * (of.length > shortText ? 2 : 1)
   if (typeof of !== 'object' || of === null) return 0
@@ -59,15 +59,14 @@ function sizeOfObject(of: Fields): number {
 }
 
 /**
- * Whether it is a node of a persistent tree. Users' values and single writes are plain objects, also those of another
- * realm.
+ * Recognizes the nodes of persistent trees. User values and single writes are plain objects, possibly of another realm.
  */
 export function hasClass(of: object): boolean {
   const prototype = Object.getPrototypeOf(of) as object | null
   return prototype !== null && Object.getPrototypeOf(prototype) !== null
 }
 
-/** Whether a property leads to a neighbour, or to what is counted elsewhere: the runs of sequences. */
+/** Returns true for the properties of a sequence that point to a neighbor or to data that is counted elsewhere. */
 export function isLink(name: string): boolean {
   return name === 'run' || name === 'parent' || name === 'jump'
 }

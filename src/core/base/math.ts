@@ -9,7 +9,7 @@
  * sum the Taylor and atanh series, whose remainders can be bounded by hand.
  */
 
-/** ln 2 rounded to 32 bits, so that times a whole number of up to 21 bits it is exact; and what is missing. */
+/** ln 2 in two parts. The high part has 32 bits, so multiplying it by an integer of up to 21 bits is exact. */
 const ln2High = 0.6931471803691238
 const ln2Low = 1.9082149292705877e-10
 
@@ -31,7 +31,7 @@ export function ln(x: number): number {
   // x = m * 2^k with m from sqrt(1/2) to sqrt(2); each step by a power of two is exact.
   let k = 0
   let m = x
-  // What is near 1 is there after a few steps of 2.
+  // A number near 1 needs only a few halvings or doublings.
   for (let bits = x > 1e-6 && x < 1e6 ? 1 : 512; bits >= 1; bits /= 2) {
     const step = powerOfTwo(bits)
     while (m >= step) {

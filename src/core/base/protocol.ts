@@ -74,7 +74,6 @@ export type Protocol<State, Message = unknown, Request = unknown, Reply = unknow
 ) => Machine<State, ProtocolEvent<Message, Request, Stored>, ProtocolEffect<Message, Reply, Stored>>
 
 /**
- * A storage lists this key among its records, or as damaged, if it has lost writes and cannot tell which. The node
- * deletes it.
+ * A storage reports this key, as a record or as damaged, if it has lost an unknown set of writes. The node deletes it.
  */
 export const lostWrites = 'recovery/lost-writes'

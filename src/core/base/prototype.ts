@@ -1,21 +1,17 @@
 /**
- * Objects that share their functions, for things that are made by the million: a record class with a prototype of its
- * own.
- *
- * A literal with `__proto__` does the same and costs several times as much.
+ * Helpers for objects that are created by the million. A class is several times faster than a literal with `__proto__`.
  */
 
-/** The class, whose instances inherit from `methods`. It keeps its shape, see {@link withShapeKept}. */
+/** Makes the instances of a class inherit from `methods`, and applies {@link withShapeKept}. */
 export function withPrototype<Made extends new (...args: never[]) => object>(made: Made, methods: object): Made {
   Object.setPrototypeOf(made.prototype, methods)
   return withShapeKept(made)
 }
 
 /**
- * The class, holding one blank instance. Its constructor must only store its arguments.
+ * Keeps one blank instance of a class alive. Its constructor must only store its arguments.
  *
- * A full garbage collection that finds no instance forgets their hidden class, and with it all compiled code that uses
- * them.
+ * If a full garbage collection finds no instance, V8 discards their hidden class and all code compiled for it.
  */
 export function withShapeKept<Made extends new (...args: never[]) => object>(made: Made): Made {
   return Object.assign(made, { blank: new made(0 as never, 0 as never) })

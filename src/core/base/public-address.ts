@@ -1,12 +1,12 @@
 /** Addresses of servers without their secrets, for labels and messages. */
 
-/** A host with or without a port, then no user and password: those stand before a host. */
+/** Matches an address that starts with a host and an optional port, instead of with credentials. */
 const beginsWithHost = /^(\[[^\]]*\]|[^/?#@:]*)(:\d*)?([/?#]|$)(?!.*:[^/]*@)/s
 
 /**
- * Returns an address without user, password, query and fragment: `ws://ann:secret@host/path?token=x` as
- * `ws://host/path`. Also takes addresses without a scheme, and wrong ones, as with a password that should have been
- * encoded.
+ * Removes the user, password, query and fragment, so that an address can be logged: `ws://ann:secret@host/path?token=x`
+ * becomes `ws://host/path`. It also handles a missing scheme, and invalid addresses such as one with an unencoded
+ * password.
  */
 export function publicAddress(address: string): string {
   const [, scheme = '', rest = ''] = /^([a-z][a-z\d+.-]*:\/\/)?(.*)$/is.exec(address) ?? []

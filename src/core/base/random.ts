@@ -1,13 +1,11 @@
 /**
- * Seeded random numbers as values: a draw gives the number and the next generator, and the old one still gives the
- * same.
+ * An immutable, seeded random number generator. Each draw returns a number and the next generator.
  *
- * For simulations, jitter and generated histories, where a run must repeat from its seed on every engine. All integer
- * arithmetic on 32 bits. Left out: secrets. Whoever sees a few numbers knows the rest; ids come from the shell's
- * cryptographic source.
+ * Simulations, jitter and generated histories must repeat on every engine, so it uses only 32-bit integer arithmetic.
+ * Its output is predictable. Ids come from the platform's cryptographic source instead.
  *
- * Source: `sfc32`, a small fast chaotic generator with a counter, by Chris Doty-Humphrey (PractRand 0.94): 128 bits of
- * state, a cycle of at least 2^32 from every seed. We differ in seeding: 53 bits of seed, then 15 discarded draws.
+ * Source: `sfc32` by Chris Doty-Humphrey (PractRand 0.94), with 128 bits of state and a period of at least 2^32. Our
+ * seeding differs: 53 bits of seed, then 15 discarded draws.
  */
 import { invariant, show } from './error'
 

@@ -1,13 +1,13 @@
 /**
- * One listener on a source of events for all who subscribe to it here.
+ * Shares one event listener among all subscribers of a source. Subscribers do not receive the event itself.
  *
- * Node warns of a leak when more than ten listen to one event of an object. Programs share such objects on purpose: a
- * signal for all that a request waits for, a pool for all stores. Left out: telling subscribers what the event was.
+ * Node warns of a leak when an event has more than ten listeners. But programs share such sources on purpose, such as
+ * one abort signal per request or one pool for all stores.
  */
 
 /**
- * Returns a function that subscribes to a source and returns an unsubscribe function. `listen` is called for the first
- * subscriber of a source, and what it returns after the last.
+ * Creates a subscribe function, which returns an unsubscribe function. `listen` runs for the first subscriber of a
+ * source, and its cleanup runs when the last one leaves.
  */
 export function sharedListener<Source extends object>(
   listen: (source: Source, tell: () => void) => () => void,

@@ -47,7 +47,7 @@ export function bTreeConcat<Item, Sum>(front: BTree<Item, Sum>, back: BTree<Item
   if (front.root.count === 0) return back
   const { measure } = front
   const height = Math.max(front.root.height, back.root.height)
-  // The lower tree hangs from nodes with a single kid, which `combined` merges with what they meet.
+  // The shorter tree is padded with single-child nodes, which `combined` merges into their neighbors.
   return treeOf(
     measure,
     rootOf(measure, combined(measure, raised(front.root, height), raised(back.root, height), null), null),

@@ -45,7 +45,7 @@ export function bTreeDiff<Item>(
   return changes
 }
 
-/** Compares two rows of nodes of one height that stand at item indexes `before` and `after`. */
+/** Compares two rows of nodes of equal height, which start at the item indexes `before` and `after`. */
 function diffNodes<Item>(
   old: readonly BTreeNode<Item, unknown>[],
   young: readonly BTreeNode<Item, unknown>[],
@@ -101,7 +101,7 @@ function diffParts<Item>(
   changes.push({ before: before + front, after: after + front, removed, inserted })
 }
 
-/** How many slots two rows share at the front, and how many of the others at the back. */
+/** Returns the lengths of the common prefix and suffix, which never overlap. */
 function commonEnds(a: readonly unknown[], b: readonly unknown[]): { readonly front: number; readonly back: number } {
   const shorter = Math.min(a.length, b.length)
   let front = 0
@@ -115,7 +115,7 @@ function kidsOf<Item>(nodes: readonly BTreeNode<Item, unknown>[]): readonly BTre
   return flat(nodes.map(node => node.kids))
 }
 
-/** By hand: with `flatMap` a difference took seven times as long. */
+/** With `flatMap`, a diff takes seven times as long. */
 function flat<Slot>(rows: readonly (readonly Slot[])[]): Slot[] {
   const slots: Slot[] = []
   for (const row of rows) for (let i = 0; i < row.length; i++) slots.push(row[i] as Slot)

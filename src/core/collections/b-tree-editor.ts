@@ -1,9 +1,6 @@
 /**
- * Many changes of one B+tree in a row, without a copy of the path for each.
- *
- * The editor owns the nodes it made and changes them in place; nodes of the tree it started from are copied once, at
- * the first change, so that tree stays as it is. `done` gives the result and ends the ownership for ever. Left out:
- * undoing; to give up, drop the editor.
+ * An editor applies many changes without copying a path for each. It copies a node of the original tree on the first
+ * change, and mutates its own copies until `done`. To cancel, discard the editor.
  */
 import { invariant } from '../base/error'
 import { type BTree, type BTreeReading, requireRange, treeOf } from './b-tree'

@@ -31,18 +31,18 @@ export interface BTreeNode<Item, Sum> {
   readonly owner: object | null
 }
 
-/** The most items of a leaf, and kids of an inner node. */
+/** The maximum number of items or children of a node. */
 export const slotsMax = 32
-/** The fewest, but for the root: a quarter, so that a node just split or merged is far from the next such change. */
-export const slotsMin = 8
 /**
- * What stays left when an append splits a node, so that building from left to right leaves nodes three quarters full.
+ * The minimum for all nodes but the root. At a quarter, a node that was just split or merged is far from both limits.
  */
+export const slotsMin = 8
+/** The size of the left node when an append causes a split. Repeated appends leave nodes three quarters full. */
 const keptOnAppend = 24
 
 const none: readonly never[] = /* @__PURE__ */ Object.freeze([])
 
-/** The only maker of nodes, so that all have one hidden class. */
+/** All nodes are created here, so that they share a hidden class. */
 function node<Item, Sum>(
   height: number,
   items: readonly Item[],
@@ -79,7 +79,7 @@ export function sumOfKids<Item, Sum>(measure: Measure<Item, Sum>, kids: readonly
   return sum
 }
 
-/** The leaves of any number of items, none for none. */
+/** Distributes items over zero or more leaves. */
 export function leavesOf<Item, Sum>(
   measure: Measure<Item, Sum>,
   items: readonly Item[],
@@ -89,7 +89,7 @@ export function leavesOf<Item, Sum>(
   return parted(items, appended).map(part => leafOf(part, sumOfItems(measure, part), owner))
 }
 
-/** The inner nodes above any number of kids of one height, none for none. */
+/** Distributes children of equal height over zero or more inner nodes. */
 export function innersOf<Item, Sum>(
   measure: Measure<Item, Sum>,
   kids: readonly BTreeNode<Item, Sum>[],
@@ -103,7 +103,7 @@ export function innersOf<Item, Sum>(
   })
 }
 
-/** The root above nodes of one height: as low as it can be. */
+/** Builds the lowest possible root over nodes of equal height. */
 export function rootOf<Item, Sum>(
   measure: Measure<Item, Sum>,
   nodes: readonly BTreeNode<Item, Sum>[],
@@ -116,7 +116,7 @@ export function rootOf<Item, Sum>(
   return root
 }
 
-/** The same content with every node that is too small merged into a neighbour, as far as there is one. O(nodes). */
+/** Merges each underfull node into a neighbor, if it has one. O(nodes). */
 export function settled<Item, Sum>(
   measure: Measure<Item, Sum>,
   nodes: readonly BTreeNode<Item, Sum>[],
@@ -133,7 +133,7 @@ export function settled<Item, Sum>(
   return out
 }
 
-/** Two neighbours of one height as one node, or as two of about the same size. */
+/** Merges two adjacent nodes of equal height into one, or into two of similar size. */
 export function combined<Item, Sum>(
   measure: Measure<Item, Sum>,
   left: BTreeNode<Item, Sum>,
@@ -141,16 +141,15 @@ export function combined<Item, Sum>(
   owner: object | null,
 ): BTreeNode<Item, Sum>[] {
   if (left.height === 0) return leavesOf(measure, [...left.items, ...right.items], owner)
-  // A kid that is too small is the only one of its node: it had no neighbour to merge with until now.
+  // An only child may be underfull, because it had no neighbor to merge with until now.
   return innersOf(measure, settled(measure, [...left.kids, ...right.kids], owner), owner)
 }
 
-/** Whether a node has fewer slots than any but a root may have. */
 export function isSmall(of: BTreeNode<unknown, unknown>): boolean {
   return (of.height === 0 ? of.items.length : of.kids.length) < slotsMin
 }
 
-/** Parts of at most 32 slots and, if there are several, at least 9. */
+/** Splits slots into parts of at most 32. If there are several, each has at least 9. */
 function parted<Slot>(slots: readonly Slot[], appended: boolean): Slot[][] {
   const n = slots.length
   if (appended && n > slotsMax && n <= slotsMax + keptOnAppend) {

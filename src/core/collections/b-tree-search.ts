@@ -1,8 +1,8 @@
 /**
- * Searches a B+tree and sums ranges in O(log n).
+ * Searches, sums and iterates over a B+tree.
  *
- * A search uses either a running sum (to find the 1,000th visible letter) or the order of sorted items. Unsorted items
- * cannot be searched.
+ * A search uses either a running sum (to find the 1,000th visible character) or the order of sorted items. Unsorted
+ * items cannot be searched.
  */
 import { type BTreeReading, requireRange } from './b-tree'
 import type { BTreeNode, Measure } from './b-tree-node'
@@ -135,7 +135,7 @@ function lastItem<Item>(of: BTreeNode<Item, unknown>): Item {
   return node.items[node.items.length - 1] as Item
 }
 
-/** The first index below `length` at which `holds`, or `length`. */
+/** Returns the first index below `length` for which `holds` is true, or `length`. */
 function bisect(length: number, holds: (index: number) => boolean): number {
   let low = 0
   let high = length
@@ -147,10 +147,8 @@ function bisect(length: number, holds: (index: number) => boolean): number {
   return low
 }
 
-// Walking over the items of a B+tree, forwards and backwards, from any index.
-//
-// A walk holds the version it started from; whole leaves are read at once, O(log n) apart. Left out: walking an editor
-// while it edits, whose result is not defined.
+// An iterator keeps the version that it started with, and finds each leaf in O(log n). Its result is undefined if an
+// editor changes the tree meanwhile.
 
 /**
  * Iterates over the items from `from` up to but not including `to`, in amortized O(1) per item.
@@ -208,7 +206,7 @@ export function* bTreeItemsBackward<Item>(
   }
 }
 
-/** The leaf that holds the item at an index, and where in it. */
+/** Returns the items of the leaf that contains an index, and the offset in that leaf. */
 function leafAt<Item>(
   root: BTreeNode<Item, unknown>,
   index: number,

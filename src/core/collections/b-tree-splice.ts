@@ -1,9 +1,6 @@
 /**
- * The one change of a B+tree: some items at an index replaced by others.
- *
- * Two ways: within one leaf that stays neither too full nor too small, only the path to it is copied, or changed in
- * place where the editor owns it; everything else goes through the general way, which rebuilds the nodes it touches and
- * merges the small ones. Left out: checks of the range.
+ * Every edit is a splice, whose range the caller has validated. If it fits in one leaf, only the path to that leaf is
+ * copied, or mutated if an editor owns it. Otherwise the touched nodes are rebuilt and rebalanced.
  */
 import {
   type BTreeNode,
@@ -22,7 +19,7 @@ import {
 } from './b-tree-node'
 import { spliced } from './search'
 
-/** A node while its editor lives. */
+/** A node that an open editor owns. */
 interface Editable<Item, Sum> {
   readonly items: Item[]
   readonly kids: BTreeNode<Item, Sum>[]
@@ -31,7 +28,7 @@ interface Editable<Item, Sum> {
 }
 
 /**
- * The root with `drop` items at `at` replaced by `put`; nodes that carry `owner` are changed in place.
+ * Replaces `drop` items at `at` with `put`, and returns the new root. Mutates the nodes that belong to `owner`.
  *
  * O(put + log n), and O(32 log n) slots copied.
  */
@@ -47,7 +44,7 @@ export function spliceRoot<Item, Sum>(
   return quick ?? rootOf(measure, spliceNode(measure, root, at, drop, put, owner), owner)
 }
 
-/** The quick way; null, with nothing changed, when it does not apply. */
+/** The fast path. Returns null, and changes nothing, if the edit spans leaves or needs rebalancing. */
 function spliceLeaf<Item, Sum>(
   measure: Measure<Item, Sum>,
   node: BTreeNode<Item, Sum>,
@@ -67,7 +64,7 @@ function spliceLeaf<Item, Sum>(
     const sum = measure.minus === undefined ? sumOfItems(measure, items) : (changed as Sum)
     return isOwned ? updated(node, length, sum) : leafOf(items, sum, owner)
   }
-  // A boundary between kids belongs to the left one for an insertion, to the right one for a removal.
+  // A boundary between children belongs to the left one for an insertion, and to the right one for a removal.
   const reach = drop > 0 ? 1 : 0
   let i = 0
   let from = at
@@ -85,7 +82,7 @@ function spliceLeaf<Item, Sum>(
   return isOwned ? updated(node, count, sum) : innerOf(kids, count, sum, owner)
 }
 
-/** The general way: the nodes that stand where `node` stood, perhaps none, perhaps a single one that is too small. */
+/** The general path. Returns the replacements of `node`, which may be none or a single underfull node. */
 export function spliceNode<Item, Sum>(
   measure: Measure<Item, Sum>,
   node: BTreeNode<Item, Sum>,
@@ -105,7 +102,7 @@ export function spliceNode<Item, Sum>(
   const first = kids[start]!
   const within = Math.min(drop, first.count - from)
   const parts = spliceNode(measure, first, from, within, put, owner)
-  // Kids that lose all their items go without a look inside; the last one may lose some.
+  // Children that lose all their items are dropped unvisited. The last one may lose only some.
   let end = start + 1
   let left = drop - within
   while (left > 0 && left >= kids[end]!.count) left -= kids[end++]!.count
@@ -116,7 +113,7 @@ export function spliceNode<Item, Sum>(
     : innersOf(measure, next, owner, appended)
 }
 
-/** The sum of a leaf after the change, from its sum before. */
+/** Updates the sum of a leaf incrementally. */
 function changedSum<Item, Sum>(
   { of, plus }: Measure<Item, Sum>,
   minus: (sum: Sum, part: Sum) => Sum,

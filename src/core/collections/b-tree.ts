@@ -1,9 +1,9 @@
 /**
- * A persistent sequence of items with a running sum: a B+tree whose nodes know the sum of what is below them.
+ * A persistent sequence: a B+tree in which each node caches the sum of its subtree.
  *
- * Any index is read, changed or measured in O(log n), versions share all but the changed path, and `b-tree-search.ts`
- * finds the item where a sum is reached: the visible position of a text, the key of an ordered map. Changing many items
- * is cheaper with `bTreeEditor`. Left out: canonical shape; equal content may sit in unequal nodes, so compare items.
+ * Reading, editing or measuring at any index costs O(log n), and versions share all nodes outside the changed path.
+ * `b-tree-search.ts` finds items by running sum, such as a visible position in a text. For many edits, `bTreeEditor` is
+ * cheaper. Equal content may have different shapes, so compare items instead of nodes.
  */
 import { invariant, show } from '../base/error'
 import { type BTreeNode, leavesOf, type Measure, rootOf } from './b-tree-node'
@@ -155,12 +155,11 @@ export function bTreeRemove<Item, Sum>(tree: BTree<Item, Sum>, at: number, drop 
   return bTreeSplice(tree, at, drop)
 }
 
-/** The only maker of trees. */
 export function treeOf<Item, Sum>(measure: Measure<Item, Sum>, root: BTreeNode<Item, Sum>): BTree<Item, Sum> {
   return { measure, root, editing: false }
 }
 
-/** Throws unless `at` and `drop` name items of a sequence of that size. */
+/** Throws unless the `drop` items from index `at` are within `size`. */
 export function requireRange(size: number, at: number, drop: number): void {
   const isWithin = Number.isInteger(at) && Number.isInteger(drop) && at >= 0 && drop >= 0 && at + drop <= size
   invariant(isWithin, 'argument', () => {

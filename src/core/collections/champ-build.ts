@@ -1,12 +1,12 @@
 /**
- * Building a persistent map from many entries at once, from the bottom up.
+ * Builds a persistent map from many entries at once, or from a range of another map.
  *
- * Every node is made once, with its final arrays, where inserting one by one changes each of them many times.
+ * Each node is created once with its final arrays. Inserting entries one by one would rewrite it many times.
  */
 import { type AnyChamp, blankSlots, type Champ, champNode, champSingle, emptyChamp, popcount } from './champ'
 import { hashKey, type Scalar } from './key'
 
-/** What is being built. Entries are known by their index. */
+/** The state of one build. Entries are identified by their index. */
 interface Build {
   readonly keys: readonly Scalar[]
   readonly valueAt: (index: number) => unknown
@@ -18,7 +18,7 @@ interface Build {
   readonly heads: number[]
 }
 
-/** The map of `keys[i]` to `values[i]`. O(n), about a third of inserting them. */
+/** Creates the map from `keys[i]` to `values[i]`. O(n), and about three times as fast as inserting. */
 export function champFrom<Key extends Scalar, Value>(
   keys: readonly Key[],
   values: readonly Value[],
@@ -27,8 +27,8 @@ export function champFrom<Key extends Scalar, Value>(
 }
 
 /**
- * The same with values that are made in the map's order, so that they lie in memory as a walk meets them. Of equal keys
- * the last counts.
+ * Like `champFrom`, but creates the values in hash order, which improves memory locality. If a key repeats, the last
+ * wins.
  */
 export function buildChamp<Key extends Scalar, Value>(
   keys: readonly Key[],
@@ -51,7 +51,7 @@ function distribute({ keys, hashes, links, heads }: Build, first: number, level:
     const bit = 1 << part
     const next = links[entry] as number
     const head = taken & bit ? (heads[32 * level + part] as number) : -1
-    // Equal keys meet at the latest where no other key shares their slot.
+    // Duplicates of a key become adjacent, at the latest on the level where no other key shares their slot.
     const isRepeated = head >= 0 && hashes[head] === hash && keys[head] === keys[entry]
     links[entry] = isRepeated ? (links[head] as number) : head
     heads[32 * level + part] = isRepeated ? Math.max(head, entry) : entry
@@ -61,7 +61,7 @@ function distribute({ keys, hashes, links, heads }: Build, first: number, level:
   return taken
 }
 
-/** The node of the entries in the list from `first`, whose hashes agree above `level`. */
+/** Builds the node for the linked list that starts at `first`. Its hashes agree on all higher levels. */
 function buildNode(build: Build, first: number, level: number): AnyChamp {
   const { keys, valueAt, links, heads } = build
   const headAt = (bit: number): number => heads[32 * level + 31 - Math.clz32(bit)] as number

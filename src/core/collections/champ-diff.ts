@@ -43,7 +43,7 @@ function compareSlots(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): vo
   }
 }
 
-/** Compares two nodes with slots at the same places. */
+/** Fast path for two nodes with equal bitmaps. */
 function compareAlike(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): void {
   const data = dataLength(a)
   for (let i = 0; i < data; i += 2) compareEntries(a, i, b, i, visit)
@@ -51,7 +51,7 @@ function compareAlike(a: AnyChamp, b: AnyChamp, level: number, visit: Visit): vo
     if (a.slots[i] !== b.slots[i]) compareNodes(a.slots[i] as AnyChamp, b.slots[i] as AnyChamp, level + 1, visit)
 }
 
-/** Compares the entries at two places, -1 for none. */
+/** Compares the entries at two slot indexes. -1 means that there is no entry. */
 function compareEntries(a: AnyChamp, i: number, b: AnyChamp, j: number, visit: Visit): void {
   const keyA = a.slots[i] as Scalar
   const keyB = b.slots[j] as Scalar

@@ -110,7 +110,7 @@ function joinNodes(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
   return finish(a, b, draft)
 }
 
-/** The join with a node of one entry, where `a` keeps what `b` lacks: one path of `a`. */
+/** Fast path: `b` has one entry and the rest of `a` is kept, so only one path changes. */
 function joinEntry(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyChamp {
   const [key, theirs] = b.slots as [Scalar, unknown]
   cases.visit?.()
@@ -120,8 +120,8 @@ function joinEntry(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
 }
 
 /**
- * The join of two nodes with slots at the same places, as versions with shared structure mostly have: slot by slot,
- * with a copy at the first difference. Undefined when the keys at one place differ.
+ * Fast path for equal bitmaps, which related versions usually have. Copies the slots at the first difference. Returns
+ * undefined if the nodes have different keys in a slot.
  */
 function joinAlike(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyChamp | undefined {
   const data = dataLength(a)
@@ -154,7 +154,7 @@ function joinAlike(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
   return isB ? b : champNode(a.dataMap, a.nodeMap, slots, size, null)
 }
 
-/** A node out of the slots of another one, of which some are gone or came down to one entry. */
+/** Restores the canonical form after entries were removed or sub-nodes shrank below two entries. */
 function shrunk(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
   const draft: Draft = { dataMap: 0, nodeMap: 0, data: [], nodes: [], size: 0 }
   let dataAt = 0
@@ -169,7 +169,7 @@ function shrunk(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
 
 function joinSlot(a: AnyChamp, b: AnyChamp, bit: number, level: number, cases: Cases, draft: Draft): void {
   if ((a.nodeMap | b.nodeMap) & bit) {
-    // At least one sub-node: an inline entry of the other side is pushed down to meet it.
+    // If one map has a sub-node here, the other map's entry is wrapped in a node too.
     putNode(draft, bit, joinNodes(childAt(a, bit, level), childAt(b, bit, level), level + 1, cases))
     return
   }
@@ -231,7 +231,7 @@ function finish(a: AnyChamp, b: AnyChamp, draft: Draft): AnyChamp {
   )
 }
 
-/** `node` itself when the draft says exactly the same, else undefined. */
+/** Returns `node` if it equals the draft, and otherwise undefined. */
 function reuse(node: AnyChamp, draft: Draft): AnyChamp | undefined {
   if (node.size !== draft.size || node.dataMap !== draft.dataMap || node.nodeMap !== draft.nodeMap) return undefined
   const data = draft.data.length

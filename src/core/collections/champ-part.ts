@@ -1,10 +1,11 @@
-/**
- * Parts of a persistent map: entries by their place in hash order, and the node that a prefix of the hash leads to.
- */
+/** Selects parts of a persistent map. */
 import { type AnyChamp, type Champ, champNode, childAt, dataLength, emptyChamp } from './champ'
 import type { Scalar } from './key'
 
-/** The entries from place `from` to before `upTo` in hash order, as a map that shares its nodes. O(log n). */
+/**
+ * Returns the entries with indexes in `[from, upTo)`, in hash order, as a map that shares nodes with the original.
+ * O(log n).
+ */
 export function champSlice<Key extends Scalar, Value>(
   map: Champ<Key, Value>,
   from: number,
@@ -13,12 +14,12 @@ export function champSlice<Key extends Scalar, Value>(
   return sliceOf(map, from, upTo) as Champ<Key, Value>
 }
 
-/** The node of the entries whose hashes begin with `prefix`, five bits a step; empty if there are none. */
+/** Returns the possibly empty node of the entries whose hashes start with `prefix`, in digits of five bits. */
 export function champUnder(map: AnyChamp, prefix: readonly number[]): AnyChamp {
   return prefix.reduce((node, digit, level) => childAt(node, 1 << digit, level), map)
 }
 
-/** Only nodes on the two borders are made anew. */
+/** Rebuilds only the nodes at both ends of the range. */
 function sliceOf(node: AnyChamp, from: number, upTo: number): AnyChamp {
   if (from <= 0 && upTo >= node.size) return node
   if (upTo <= 0 || from >= node.size) return emptyChamp()
@@ -27,7 +28,7 @@ function sliceOf(node: AnyChamp, from: number, upTo: number): AnyChamp {
   const nodes: AnyChamp[] = []
   let [data, sub] = [0, 0]
   let [dataAt, nodeAt] = [0, dataLength(node)]
-  // Entries of a node have their places before those below it.
+  // A node's own entries come before those of its sub-nodes.
   let place = nodeAt / 2
   let size = 0
   for (let bits = dataMap | node.nodeMap; bits !== 0; bits &= bits - 1) {
@@ -45,7 +46,7 @@ function sliceOf(node: AnyChamp, from: number, upTo: number): AnyChamp {
     const part = sliceOf(below, from - place, upTo - place)
     place += below.size
     size += part.size
-    // A lone entry stands in the node itself: that is the canonical form.
+    // Canonical form: a sub-node with a single entry is inlined.
     if (part.size === 1) {
       pairs.push(part.slots[0], part.slots[1])
       data |= bit

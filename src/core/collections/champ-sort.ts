@@ -23,8 +23,8 @@ export function eachSorted<Key extends Scalar, Value>(
   })
   sortByKey(order, slots as Scalar[], 0)
   for (let i = 0; i < size; i++) {
-    // Key order is random in memory. A tight loop over the next entries lets the processor fetch them all at once. It
-    // stores something in a slot of no use, or the engine would drop it.
+    // Sorted entries are scattered in memory, so this loop prefetches the next 64. It writes to a slot that was already
+    // consumed, or the engine would remove the loop.
     if (i % 64 === 63)
       for (let next = i; next < i + 64 && next < size; next++) {
         const at = order[next] as number
@@ -58,12 +58,12 @@ function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): voi
     const units = Math.floor((ranks[j] as number) / length)
     for (; j < length && (ranks[j] as number) < (units + 1) * length; j++)
       order[j] = unsorted[(ranks[j] as number) - units * length] as number
-    // Behind the end of a key, or a unit that is not ASCII, only comparing helps.
+    // After the end of a key or a non-ASCII code unit, fall back on comparisons.
     if (j > from + 1) sortByKey(order.subarray(from, j), keys, (units % 128) % 127 === 0 ? packedMax : end)
   }
 }
 
-/** Keys that agree in so many code units are compared. */
+/** Keys with a common prefix of this length are sorted by comparison. */
 const packedMax = 100
 
 /** Returns where the common prefix of the keys ends, which is at `at` or later. */
@@ -88,7 +88,7 @@ function ranksOf(order: Uint32Array, keys: readonly Scalar[], at: number, end: n
     let units = 0
     if (typeof key === 'string')
       for (let i = at, unit = 0; i < end; i++) {
-        // Units from 127 on look alike, so those behind them must not count.
+        // Code units from 127 on get the same rank, so the following ones must be ignored.
         if (unit < 127) unit = i < key.length ? Math.min(key.charCodeAt(i), 127) : 0
         units = units * 128 + unit
       }

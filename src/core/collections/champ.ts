@@ -28,7 +28,6 @@ export interface Champ<Key extends Scalar, Value> {
 
 export type AnyChamp = Champ<Scalar, unknown>
 
-/** Makes a node; all are made here. */
 export function champNode(
   dataMap: number,
   nodeMap: number,
@@ -40,8 +39,8 @@ export function champNode(
 }
 
 /**
- * A class for one reason: V8 learns from a literal whose first objects lived long to put all later ones into the old
- * generation, where the short-lived nodes of single edits cost four times as much. It does not for constructors.
+ * A class, to avoid V8's pretenuring. If the first objects of a literal survive, V8 allocates later ones in the old
+ * generation, where short-lived nodes cost four times as much. It does not do that for constructors.
  */
 class Node implements AnyChamp {
   constructor(
@@ -55,7 +54,7 @@ class Node implements AnyChamp {
 
 const blank: readonly unknown[] = /* @__PURE__ */ Array.from({ length: 64 }, () => undefined)
 
-/** An array of at most 64 slots, of its final length, and, for the reason above, not bound to one place in the code. */
+/** Allocates exactly `length` slots, at most 64. Unlike a literal, `slice` avoids pretenuring (see `Node`). */
 export function blankSlots(length: number): unknown[] {
   return blank.slice(0, length)
 }
@@ -76,7 +75,6 @@ export function emptyChamp<Key extends Scalar, Value>(): Champ<Key, Value> {
   return empty as Champ<Key, Value>
 }
 
-/** The map of one entry. */
 export function champSingle<Key extends Scalar, Value>(key: Key, value: Value): Champ<Key, Value> {
   return champNode(keyBit(key, 0), 0, [key, value], 1, null) as Champ<Key, Value>
 }
@@ -148,29 +146,29 @@ export function* champEntries<Key extends Scalar, Value>(map: Champ<Key, Value>)
   }
 }
 
-/** The entries ascending by key, as canonical forms want them. O(n log n). */
+/** Returns the entries in key order, for canonical encodings. O(n log n). */
 export function sortedEntries<Key extends Scalar, Value>(map: Champ<Key, Value>): (readonly [Key, Value])[] {
   const entries: [Key, Value][] = []
   champEach(map, (value, key) => entries.push([key, value]))
   return entries.sort((a, b) => compareKeys(a[0], b[0]))
 }
 
-/** Where the pairs end and the sub-nodes begin. */
+/** Returns the slot index at which the entries end and the sub-nodes begin. */
 export function dataLength(node: AnyChamp): number {
   return 2 * popcount(node.dataMap)
 }
 
-/** The slot index of the pair at `bit`, there or to be. */
+/** Returns the slot index that the entry at `bit` has, or would have. */
 export function dataIndex(node: AnyChamp, bit: number): number {
   return 2 * popcount(node.dataMap & (bit - 1))
 }
 
-/** The slot index of the sub-node at `bit`, there or to be. */
+/** Returns the slot index that the sub-node at `bit` has, or would have. */
 export function nodeIndex(node: AnyChamp, bit: number): number {
   return dataLength(node) + popcount(node.nodeMap & (bit - 1))
 }
 
-/** The bit of a hash at a level. */
+/** Returns the bitmap bit that a hash selects at a level. */
 export function bitAt(hash: number, level: number): number {
   return 1 << ((hash >>> ((level % 7) * 5)) & 31)
 }
@@ -181,12 +179,11 @@ export function popcount(bits: number): number {
   return Math.imul((n + (n >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
 }
 
-/** The bit of a key at a level. */
 function keyBit(key: Scalar, level: number): number {
   return bitAt(hashKey(key, Math.floor(level / 7)), level)
 }
 
-/** What a node holds at a bit, as a node one level down. */
+/** Returns the content at `bit` as a node of the next level, even if it is a single entry or empty. */
 export function childAt(node: AnyChamp, bit: number, level: number): AnyChamp {
   if (node.nodeMap & bit) return node.slots[nodeIndex(node, bit)] as AnyChamp
   if (!(node.dataMap & bit)) return emptyChamp()
@@ -195,7 +192,7 @@ export function childAt(node: AnyChamp, bit: number, level: number): AnyChamp {
   return champNode(keyBit(key, level + 1), 0, [key, node.slots[at + 1]], 1, null)
 }
 
-/** The node of two entries with different keys whose hashes agree above `level`. */
+/** Creates the node for two different keys whose hashes agree on all higher levels. */
 export function pairNode(
   keyA: Scalar,
   valueA: unknown,
@@ -217,11 +214,10 @@ export function pairNode(
   )
 }
 
-// Changing a persistent map: one entry at a time, persistently or in place while a transient builder lives.
-//
-// The canonical form is kept at every step: a slot holds an entry, or a sub-node of at least two.
+// Updates copy a path, or mutate the nodes that a transient builder owns. Each keeps the canonical form: a slot holds
+// one entry, or a sub-node with at least two.
 
-/** The same node while its builder lives. */
+/** A node that a transient builder owns. */
 interface Editable {
   dataMap: number
   nodeMap: number
@@ -272,7 +268,7 @@ export function champUpdate<Key extends Scalar, Value>(
   return updateNode(map, 0, 0, key, change as (value: unknown) => unknown, owner) as Champ<Key, Value>
 }
 
-/** The same for a node at a level below. */
+/** Like `champUpdate`, for a sub-node at `level`. */
 export function champUpdateAt(
   node: AnyChamp,
   level: number,
@@ -341,7 +337,7 @@ function updateNode(
     return size === 1 ? empty : remade(node, dataMap ^ bit, nodeMap, slots.toSpliced(at, 2), size - 1, owner)
   if (isThere) return withSlot(node, at + 1, next, size, owner)
   if (!(dataMap & bit)) return remade(node, dataMap | bit, nodeMap, slots.toSpliced(at, 0, key, next), size + 1, owner)
-  // Two keys in one slot: both move one level down, behind the entries that stay.
+  // Two keys collide, so both move into a new sub-node, which follows the remaining entries.
   const moved = slots.toSpliced(at, 1)
   const to = nodeIndex(node, bit) - 2
   for (let i = at; i < to; i++) moved[i] = moved[i + 1]
@@ -349,17 +345,13 @@ function updateNode(
   return remade(node, dataMap ^ bit, nodeMap | bit, moved, size + 1, owner)
 }
 
-/** The node with another value in one slot. */
 function withSlot(node: AnyChamp, at: number, value: unknown, size: number, owner: object | null): AnyChamp {
   const slots = owner !== null && node.owner === owner ? (node.slots as unknown[]) : node.slots.slice()
   slots[at] = value
   return remade(node, node.dataMap, node.nodeMap, slots, size, owner)
 }
 
-/**
- * A node in place of another: the same object if the builder owns it. Its array has no spare room, as one that grew
- * would.
- */
+/** Mutates the node if the builder owns it, and otherwise creates one. `slots` is replaced, to avoid spare capacity. */
 function remade(
   node: AnyChamp,
   dataMap: number,

@@ -9,7 +9,7 @@
 /** A value that can be a map key or a set element. */
 export type Scalar = string | number | boolean | null
 
-/** From this round on the hash is the key itself, one code unit a round, so that different keys part at last. */
+/** From this round on, the hash is one code unit of the key per round. So different keys always separate eventually. */
 const rawRound = 16
 
 /**
@@ -37,7 +37,7 @@ export function mix(hash: number): number {
   return b ^ (b >>> 16)
 }
 
-/** The total order of canonical forms: null, booleans, numbers, strings by UTF-16 code units. */
+/** The key order of all encodings: null, booleans, numbers, then strings by UTF-16 code units. */
 export function compareKeys(a: Scalar, b: Scalar): number {
   if (a === b) return 0
   const rank = rankOf(a) - rankOf(b)

@@ -1,12 +1,10 @@
 /**
- * A readonly array that is made in O(1): entries are looked up one by one, until somebody wants all of them.
+ * A read-only array that is created in O(1) and loads its entries on demand.
  *
- * To everybody else it is a frozen array, and `Array.isArray` says so. Its length, single entries, short slices, and
- * searches and loops that stop early read from a source. Whatever needs more fills it once. Left out: what cannot be
- * done to a Proxy, which is `structuredClone`.
+ * It behaves like a frozen array, and passes `Array.isArray`. Its length, single entries, short slices and loops that
+ * stop early read from a source. Any other use fills it once. As a Proxy, it does not support `structuredClone`.
  */
 
-/** Where the entries come from. */
 export interface ArraySource<Item> {
   readonly length: number
   at(index: number): Item
@@ -17,9 +15,8 @@ export interface ArraySource<Item> {
 /** The key under which an array returns its tag. It is no property, so copies and comparisons do not see it. */
 export const tagKey: unique symbol = /* @__PURE__ */ Symbol()
 
-/** The array over a source. */
 export function lazyArray<Item>(source: ArraySource<Item>, tag?: unknown): readonly Item[] {
-  // Shared functions make it two objects instead of ten.
+  // Inheriting the traps allocates two objects instead of ten.
   const handler: { readonly __proto__: object; source: unknown; tag: unknown } = { __proto__: traps, source, tag }
   return new Proxy<Item[]>(Object.setPrototypeOf([], unread) as Item[], handler as ProxyHandler<Item[]>)
 }
@@ -67,7 +64,7 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
       return (partial[key] as Method).bind(readingOf(array, source, () => this.full(items)))
     if (key === 'constructor' || !(key in items)) return Reflect.get(items, key)
     const value: unknown = Reflect.get(this.full(items), key)
-    // Methods go through the array itself, which is faster by far.
+    // Methods are much faster on the underlying array than through the proxy.
     return typeof value === 'function' && Object.hasOwn(Array.prototype, key) ? value.bind(items) : value
   },
   has(items, key) {
@@ -100,7 +97,7 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
 /** A method reads at most one in this many entries singly. Filling the array is cheaper than reading more. */
 const share = 16
 
-/** What one method reads through. */
+/** The `this` of one call of a method in `partial`. */
 interface Reading {
   readonly array: Items
   readonly length: number
@@ -203,7 +200,7 @@ function iterator({ length }: Reading, valueAt: (index: number) => unknown): unk
   }
 }
 
-/** The index that a property name means, or -1. */
+/** Parses a property name as an array index, or returns -1. */
 function indexOf(key: string): number {
   return /^(0|[1-9]\d*)$/.test(key) ? Number(key) : -1
 }

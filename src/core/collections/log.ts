@@ -1,11 +1,11 @@
 /**
- * An append-only log as a value: versions share one growing array, and each reads no further than its own length.
+ * An immutable append-only log. Versions share growing arrays, and each reads only up to its own length.
  *
- * Appending to the newest version writes into the shared last chunk, which no older version can see, because it lies
- * beyond their lengths; appending to an older one copies that chunk, at most 512 entries, and goes on alone. So a push
- * is O(1) amortised without a tree, and reading is two array accesses. Left out: changing or removing entries inside.
+ * Appending to the newest version mutates the shared last chunk, beyond the length of all older versions. Appending to
+ * an older version copies that chunk, at most 512 entries. So a push is amortized O(1), and a read is two array
+ * accesses. Entries in the middle cannot be changed or removed.
  *
- * The fields of a log are its own matter: they show what other versions appended. Compare logs by their entries.
+ * A log's fields may contain entries of other versions, so compare logs by their entries.
  */
 import { invariant, show } from '../base/error'
 
@@ -72,7 +72,7 @@ export function logFrom<Entry>(entries: Iterable<Entry>): Log<Entry> {
 export function logPush<Entry>(log: Log<Entry>, entry: Entry): Log<Entry> {
   const used = (log.dropped % chunkSize) + log.length - log.full.length * chunkSize
   if (used === chunkSize) return logOf([...log.full, log.tail], [entry], log.dropped, log.length + 1)
-  // Somebody else appended to this version, or froze it: fork.
+  // Copy the chunk if another version has appended to it, or if it is frozen.
   const isOurs = log.tail.length === used && !Object.isFrozen(log.tail)
   const tail = isOurs ? (log.tail as Entry[]) : log.tail.slice(0, used)
   tail.push(entry)
@@ -141,7 +141,7 @@ export function logDropFirst<Entry>(log: Log<Entry>, count: number): Log<Entry> 
   return logOf(passed === 0 ? full : full.slice(passed), tail, log.dropped + count, log.length - count)
 }
 
-/** The log with the memory of dropped entries free, at most 511 of which are kept otherwise. Copies one chunk. */
+/** Frees the up to 511 dropped entries that the first chunk still holds, by copying that chunk. */
 export function logRelease<Entry>(log: Log<Entry>): Log<Entry> {
   const { full, tail, length, dropped } = log
   const start = dropped % chunkSize
@@ -174,13 +174,13 @@ export function logFindLast<Entry>(log: Log<Entry>, isUpTo: (entry: Entry) => bo
   return low - 1
 }
 
-/** The entry at a place counted from the start of the first chunk. */
+/** The offset counts from the start of the first chunk. */
 function entryAt<Entry>(log: Log<Entry>, place: number): Entry | undefined {
   const chunk = Math.floor(place / chunkSize)
   return (chunk < log.full.length ? log.full[chunk]! : log.tail)[place % chunkSize]
 }
 
-/** The only maker of logs, so that all have one hidden class. */
+/** All logs are created here, so that they share a hidden class. */
 function logOf<Entry>(
   full: readonly (readonly Entry[])[],
   tail: readonly Entry[],

@@ -11,7 +11,7 @@ import { eachDifference } from './champ-diff'
 /** One version of the map. */
 export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
   /**
-   * The map with a value set.
+   * Returns a map with `name` set to `value`.
    *
    * @param owner the token of a builder that sets many: what it has made is changed in place. It is dropped before
    * others see the map.
@@ -20,7 +20,7 @@ export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
   without(name: string): OrderedMap<Value>
 }
 
-/** The map without entries. */
+/** Returns the empty map. */
 export function orderedMap<Value>(): OrderedMap<Value> {
   return empty as unknown as OrderedMap<Value>
 }

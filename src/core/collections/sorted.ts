@@ -88,8 +88,8 @@ function split<Item>(slots: Sorted<Item>, isAtEnd: boolean): Sorted<Item>[] {
 }
 
 /**
- * Returns the items of `b`, but for those that it shares with `a` at its start and its end. O(log n) for versions that
- * differ in one place. Some shared items may remain.
+ * Returns the items of `b` without the prefix and suffix that it shares with `a`. Some shared items may remain. O(log
+ * n) for versions that differ by one edit.
  */
 export function unsharedItems<Item>(a: Sorted<Item>, b: Sorted<Item>): Item[] {
   let [start, endA, endB] = [0, a.length, b.length]
