@@ -177,16 +177,10 @@ export interface StoreLimits extends Limits {
 /** The memory limits, with defaults applied. */
 export type HeldLimits = Required<Pick<StoreLimits, 'fieldBytesMax' | 'storeBytesMax' | 'writersMax'>>
 
-const defaults: HeldLimits = {
-  fieldBytesMax: 256 * 1024 * 1024,
-  storeBytesMax: 384 * 1024 * 1024,
-  writersMax: 1_000_000,
-}
-
-export function heldLimits({ fieldBytesMax, storeBytesMax, writersMax }: StoreLimits = {}): HeldLimits {
+export function heldLimits(limits: StoreLimits = {}): HeldLimits {
   return {
-    fieldBytesMax: fieldBytesMax ?? defaults.fieldBytesMax,
-    storeBytesMax: storeBytesMax ?? defaults.storeBytesMax,
-    writersMax: writersMax ?? defaults.writersMax,
+    fieldBytesMax: limits.fieldBytesMax ?? 256 * 1024 * 1024,
+    storeBytesMax: limits.storeBytesMax ?? 384 * 1024 * 1024,
+    writersMax: limits.writersMax ?? 1_000_000,
   }
 }

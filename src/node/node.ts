@@ -25,7 +25,6 @@ import { replicatedPart } from './outbox/part'
 import type { OutboxCode } from './outbox/settings'
 import { emptyOutboxState } from './outbox/state'
 import type { Part, StepContext, Timer } from './part'
-import type { PeerEvent } from './peer-event'
 import { emptyClass } from './replicated/class-data'
 import { permittedEffects } from './replicated/part'
 import { emptyPartial } from './replicated/partial-state'
@@ -33,6 +32,7 @@ import type { ReplicatedCode } from './replicated/peers'
 import type { ReplicatedSettings } from './replicated/settings'
 import { settingsOf } from './replicated/settings'
 import { clockAt, rightClock } from './steady-clock'
+import { none } from './sync/sync-state'
 import { loadMembers } from './wire/members-codec'
 
 /**
@@ -127,16 +127,14 @@ function dispatch(context: StepContext, event: NodeEvent): void {
       for (const part of context.parts) part.saved?.(context, event.token)
       break
     case 'connected':
+      for (const part of context.parts) part.connected?.(context, event)
+      break
     case 'disconnected':
+      for (const part of context.parts) part.disconnected?.(context, event.peer, event.isRenewed === true)
+      break
     case 'pressed':
-      for (const part of context.parts) tellOfPeer(context, part, event)
+      for (const part of context.parts) part.pressed?.(context, event.peer, event.isSlow)
   }
-}
-
-function tellOfPeer(context: StepContext, part: Part, event: PeerEvent): void {
-  if (event.kind === 'connected') part.connected?.(context, event)
-  else if (event.kind === 'disconnected') part.disconnected?.(context, event.peer, event.isRenewed === true)
-  else part.pressed?.(context, event.peer, event.isSlow)
 }
 
 function start(context: StepContext, event: NodeStart): void {
@@ -172,8 +170,6 @@ function followUp(context: StepContext): boolean {
   for (let at = context.parts.length - 1; at >= 0; at--) if (context.parts[at]?.followUp?.(context)) return true
   return false
 }
-
-const none: readonly never[] = []
 
 function emptyNode(settings: ReplicatedSettings): NodeState {
   return {
@@ -218,27 +214,8 @@ function beginStep(
   parts: readonly Part[],
   findPart: StepContext['findPart'],
 ): StepContext {
-  const {
-    life,
-    eventual,
-    causal,
-    past,
-    partial,
-    outbox,
-    schema,
-    handover,
-    members,
-    isRemoved,
-    voting,
-    added,
-    isCompacting,
-    token,
-    saved,
-    damaged,
-    kept,
-  } = state
   const moment = { wallMs, monotonicMs, random }
-  const clock = life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
+  const clock = state.life === 0 ? state.clock : clockAt(state.clock, state.aheadMs, moment)
   return {
     self,
     moment,
@@ -249,72 +226,50 @@ function beginStep(
     gained: [],
     joined: [],
     membersFrom: undefined,
-    life,
+    life: state.life,
     clock,
-    eventual,
-    causal,
-    past,
-    partial,
-    outbox,
-    schema,
-    handover,
-    members,
-    isRemoved,
-    voting,
-    added,
-    isCompacting,
-    token,
-    saved,
-    damaged,
-    kept,
+    eventual: state.eventual,
+    causal: state.causal,
+    past: state.past,
+    partial: state.partial,
+    outbox: state.outbox,
+    schema: state.schema,
+    handover: state.handover,
+    members: state.members,
+    isRemoved: state.isRemoved,
+    voting: state.voting,
+    added: state.added,
+    isCompacting: state.isCompacting,
+    token: state.token,
+    saved: state.saved,
+    damaged: state.damaged,
+    kept: state.kept,
   }
 }
 
 function stateOf(context: StepContext): NodeState {
-  const {
-    self,
-    moment,
-    life,
-    clock,
-    eventual,
-    causal,
-    past,
-    partial,
-    outbox,
-    schema,
-    handover,
-    members,
-    isRemoved,
-    voting,
-    added,
-    isCompacting,
-    token,
-    saved,
-    damaged,
-    kept,
-  } = context
-  const aheadMs = moment.wallMs - moment.monotonicMs
+  const aheadMs = context.moment.wallMs - context.moment.monotonicMs
   return {
-    self,
+    self: context.self,
     aheadMs,
-    life,
-    clock,
-    eventual,
-    causal,
-    past,
-    partial,
-    outbox,
-    schema,
-    handover,
-    members,
-    isRemoved,
-    voting,
-    added,
-    isCompacting,
-    token,
-    saved,
-    damaged,
-    kept,
+    life: context.life,
+    clock: context.clock,
+    eventual: context.eventual,
+    causal: context.causal,
+    past: context.past,
+    partial: context.partial,
+    outbox: context.outbox,
+    schema: context.schema,
+    handover: context.handover,
+    members: context.members,
+    isRemoved: context.isRemoved,
+    voting: context.voting,
+    added: context.added,
+    isCompacting: context.isCompacting,
+    token: context.token,
+    saved: context.saved,
+    damaged: context.damaged,
+    kept: context.kept,
   }
 }
 

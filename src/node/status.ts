@@ -49,26 +49,27 @@ export function status(state: NodeState): NodeStatus {
 }
 
 function peerStatus(state: NodeState, name: string): PeerStatus {
-  const [eventual, causal] = classes.map(of => peersOf(state, of).get(name))
   // Two clients that both reach the server exchange only their pending changes.
   const { role, upstream, contacts } = state.outbox
-  const isApart = eventual === undefined && role === 'follower' && name !== upstream && contacts.get(name)?.hello
-  const [behind, ahead] = [
-    { eventual: 0, causal: 0 },
-    { eventual: 0, causal: 0 },
-  ]
+  const isNeighbor = role === 'follower' && name !== upstream && contacts.get(name)?.hello
+  const isApart = isNeighbor && !peersOf(state, 'eventual').has(name)
+  const behind = { eventual: 0, causal: 0 }
+  const ahead = { ...behind }
+  let lastMs: number | undefined
+  let needsUpgrade = false
   for (const of of classes) {
+    const peer = peersOf(state, of).get(name)
     const { seen } = shownOf(state, of)
-    const theirs = knownBy(state, of, name, { eventual, causal }[of]?.seen)
+    const theirs = knownBy(state, of, name, peer?.seen)
     // A peer that reads only some rows never receives the dots of changes to other rows.
     const copy = copyFor(state, of, name)
     const due = copy?.isQuiet ? copy.sync.replica.seen : seen
     behind[of] = lacking(isApart ? subtractContexts(seen, state[of].sync.replica.seen) : due, theirs)
     ahead[of] = lacking(theirs, seen)
+    if (peer?.heardMs !== undefined) lastMs = Math.max(lastMs ?? -Infinity, peer.heardMs)
+    if (peer?.needsUpgrade) needsUpgrade = true
   }
-  const heard = [eventual?.heardMs, causal?.heardMs].filter(ms => ms !== undefined)
-  const heardMs = heard.length === 0 ? undefined : Math.max(...heard)
-  return { heardMs, behind, ahead, needsUpgrade: Boolean(eventual?.needsUpgrade || causal?.needsUpgrade) }
+  return { heardMs: lastMs, behind, ahead, needsUpgrade }
 }
 
 function lacking(of: CausalContext, other: CausalContext): number {

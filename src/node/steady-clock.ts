@@ -30,8 +30,9 @@ const latestMs = Math.floor(stampMax / 1024) - 30 * 86_400_000
 export function clockAt(clock: SteadyClock, aheadMs: number, { wallMs, monotonicMs }: Moment): SteadyClock {
   const { fastMs, jump } = clock
   const nowMs = wallMs - monotonicMs
-  const isSet = Math.abs(nowMs - aheadMs) > setMs
-  if (isSet && Math.abs(nowMs - aheadMs) > jumpMs) {
+  const movedMs = Math.abs(nowMs - aheadMs)
+  const isSet = movedMs > setMs
+  if (movedMs > jumpMs) {
     const before = jump?.aheadMs ?? aheadMs
     const isBack = Math.abs(nowMs - before) <= jumpMs
     return { fastMs: 0, jump: isBack ? undefined : { aheadMs: before, sinceMs: monotonicMs } }

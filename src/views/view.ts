@@ -50,11 +50,14 @@ export function select<T extends AnyCrdt, Part, Result>(
   pick: (value: Value<T>) => Part,
   compute: (part: Part) => Result,
 ): (version: Delta<T>) => Result {
-  const remembered = memoByIdentity((part: object) => compute(part as Part))
-  return version => {
-    const part = pick(view(type, version))
-    return typeof part === 'object' && part !== null ? remembered(part) : compute(part)
-  }
+  const memoized = memoIfObject(compute)
+  return version => memoized(pick(view(type, version)))
+}
+
+/** Like `memoByIdentity`, but also accepts primitives, for which it runs `compute` each time. */
+export function memoIfObject<Key, Result>(compute: (key: Key) => Result): (key: Key) => Result {
+  const memoized = memoByIdentity<Key & object, Result>(compute)
+  return key => (typeof key === 'object' && key !== null ? memoized(key) : compute(key))
 }
 
 /**

@@ -51,14 +51,11 @@ export function startClass(
   context[of] = { ...emptyClass(settings), disk }
   for (const key of loaded.marks) persist(context, key, new Uint8Array())
   for (const key of loaded.useless) persist(context, key, undefined)
-  if (loaded.kept.length > 0) {
-    context.kept = [...context.kept, ...loaded.kept]
-    note(context, `${of} record kept`)
-  }
-  if (loaded.damaged.length > 0) {
-    context.damaged = [...context.damaged, ...loaded.damaged]
-    note(context, `${of} record damaged`)
-  }
+  for (const unread of ['kept', 'damaged'] as const)
+    if (loaded[unread].length > 0) {
+      context[unread] = [...context[unread], ...loaded[unread]]
+      note(context, `${of} record ${unread}`)
+    }
   start(own)
   if (loaded.isScattered) write(context, settings)
 }
@@ -95,6 +92,11 @@ export function hear(context: StepContext, settings: ClassSettings, event: SyncE
     else if (effect.kind === 'rejected') settings.peers().reportRejection(context, of, effect)
     else carryOut(context, of, 'sync', effect)
   }
+}
+
+/** Replaces the machine's replica, without sending or saving anything. */
+export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
+  tell(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
 }
 
 /** Turns an effect of a sync machine into one of the node. `machine` routes timers back to that machine. */
@@ -152,7 +154,8 @@ function keep(
   if (follower !== undefined) context.joined.push({ of, delta, isUnverified })
   if (context.partial.copies.size > 0) context.gained.push({ of, delta })
   noteCarried(context, settings, delta)
-  if (isVolatile && !disk.isReplaced && disk.gathered === undefined && disk.writing === undefined) {
+  const isIdle = disk.gathered === undefined && disk.writing === undefined
+  if (isVolatile && isIdle && !disk.isReplaced) {
     // Without a disk, the change counts as saved immediately.
     const { seen } = sync.replica
     setDisk(context, of, savedAt(disk, seen))
@@ -161,9 +164,7 @@ function keep(
     if (follower === undefined) hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
     return
   }
-  if (disk.gathered === undefined && disk.writing === undefined) {
-    setTimer(context, [of, 'disk'], groupMs)
-  }
+  if (isIdle) setTimer(context, [of, 'disk'], groupMs)
   setDisk(context, of, gather(disk, delta, bytes, isVolatile))
 }
 
@@ -186,21 +187,21 @@ export function keepOwn(
   delta: Delta<AnyCrdt>,
   { from, bytes, canWait }: Pick<Extract<Told, { kind: 'made' }>, 'from' | 'bytes' | 'canWait'> = {},
 ): void {
+  const { of } = settings
   const { id, seen } = next
-  const { follower } = context.outbox[settings.of]
+  const { follower } = context.outbox[of]
   if (follower !== undefined) {
     // A client's own changes go through its outbox, so this is imported data. It stays unverified until the server has
     // received it.
-    const news = subtractContexts(seen, context[settings.of].sync.replica.seen)
-    setFollower(context, settings.of, { unverified: joinContexts(follower.unverified, news) })
+    const news = subtractContexts(seen, context[of].sync.replica.seen)
+    setFollower(context, of, { unverified: joinContexts(follower.unverified, news) })
     markDirty(context, settings, true)
-    tell(context, settings, { kind: 'made', replica: next, delta: emptyDelta(settings.type) })
+    setReplica(context, settings, next)
     keep(context, settings, delta, undefined, true)
     return
   }
   // An import does not count: no change of this writer depends on it yet.
-  if (settings.of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id))
-    context.past = seen
+  if (of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id)) context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
   hear(context, settings, { kind: 'made', replica: next, delta, bytes, from, canWait, wallMs, monotonicMs, random })
   keep(context, settings, delta, bytes)

@@ -15,6 +15,7 @@ import type { AnyCrdt, Horizon } from '../../types/contract'
 import { note } from '../effects'
 import type { StepContext } from '../part'
 import { isReachable } from '../sync/queries'
+import type { SyncView } from '../sync/sync'
 import { keepOwn } from './class-data'
 import type { ClassSettings } from './class-settings'
 import type { ReplicatedSettings } from './settings'
@@ -35,7 +36,7 @@ export function compactClass(
   const { members } = context
   const { sync, compactedDots } = context[of]
   // During a membership change, a new member may have no data yet.
-  if (members.next !== undefined || !isFirst(context, settings, isReliable)) return
+  if (members.next !== undefined || !isFirst(context, sync, isReliable)) return
   const stable = stableVector(sync.matrix, { epoch: members.epoch, members: members.members as readonly ReplicaId[] })
   const stableDots = countDots(contextOf(stable))
   if (stableDots < compactedDots + dotsMin) return
@@ -58,14 +59,13 @@ export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
 
 /** Returns true if this node has the smallest name among the reachable members. */
 function isFirst(
-  { self, members, moment, ...context }: StepContext,
-  { of }: ClassSettings,
+  { self, members: { members }, moment }: StepContext,
+  sync: SyncView<AnyCrdt>,
   isReliable: boolean,
 ): boolean {
-  if (!members.members.includes(self)) return false
-  return members.members.every(name => {
-    if (isReliable) return name >= self || !isReachable(context[of].sync, name)
-    const heardMs = context[of].sync.peers.get(name)?.heardMs
-    return name >= self || heardMs === undefined || heardMs < moment.monotonicMs - heardWithinMs
-  })
+  const isActive = (name: string): boolean =>
+    isReliable
+      ? isReachable(sync, name)
+      : (sync.peers.get(name)?.heardMs ?? -Infinity) >= moment.monotonicMs - heardWithinMs
+  return members.includes(self) && !members.some(name => name < self && isActive(name))
 }

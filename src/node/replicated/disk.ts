@@ -22,9 +22,19 @@ const shortLivedMax = 512
 /** A `size` that marks a record whose content is already part of the next write. */
 const held = -1
 
-export const emptyDisk: () => ClassDisk<never> = /* @__PURE__ */ once(() => {
-  return { gathered: undefined, writing: undefined, records: [], next: 1, saved: emptyContext(), isReplaced: false }
-})
+/** The only constructor on the path of a change, so that all states share a hidden class. A spread is much slower. */
+export function diskOf<T extends AnyCrdt>(
+  records: readonly DiskRecord<T>[],
+  next: number,
+  saved: CausalContext,
+  isReplaced = false,
+  gathered?: Gathered<T>,
+  writing?: Writing<T>,
+): ClassDisk<T> {
+  return { gathered, writing, records, next, saved, isReplaced }
+}
+
+export const emptyDisk: () => ClassDisk<never> = /* @__PURE__ */ once(() => diskOf([], 1, emptyContext()))
 
 /** A record that supersedes all earlier ones has a special key, so that loading does not merge it with them. */
 export function recordKey(of: DataClass, number: number | '', isWhole = false): string {
@@ -39,7 +49,7 @@ export function gather<T extends AnyCrdt>(
   isVolatile: boolean,
 ): ClassDisk<T> {
   const older = isVolatile ? undefined : gathered
-  return { gathered: { delta, bytes, older }, writing, records, next, saved, isReplaced }
+  return diskOf(records, next, saved, isReplaced, { delta, bytes, older }, writing)
 }
 
 /**
@@ -113,15 +123,12 @@ export function writingOf<T extends AnyCrdt>(
   { records, next, saved }: ClassDisk<T>,
   writing: Writing<T>,
 ): ClassDisk<T> {
-  return { gathered: undefined, writing, records, next: next + 1, saved, isReplaced: false }
+  return diskOf(records, next + 1, saved, false, undefined, writing)
 }
 
 /** Returns the state in which these changes count as saved. */
-export function savedAt<T extends AnyCrdt>(
-  { gathered, writing, records, next, isReplaced }: ClassDisk<T>,
-  saved: CausalContext,
-): ClassDisk<T> {
-  return { gathered, writing, records, next, saved, isReplaced }
+export function savedAt<T extends AnyCrdt>(disk: ClassDisk<T>, saved: CausalContext): ClassDisk<T> {
+  return diskOf(disk.records, disk.next, saved, disk.isReplaced, disk.gathered, disk.writing)
 }
 
 /** Returns the state after a write has completed. */
@@ -130,7 +137,7 @@ export function written<T extends AnyCrdt>(
   { record, replaced, seen }: Writing<T>,
 ): ClassDisk<T> {
   const kept = records.filter(each => !replaced.includes(each))
-  return { gathered, writing: undefined, records: [...kept, record], next, saved: seen, isReplaced }
+  return diskOf([...kept, record], next, seen, isReplaced, gathered)
 }
 
 /** Queues a snapshot that will replace all records. */
@@ -151,5 +158,5 @@ export function replaced<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T
 }
 
 function withoutContent<T extends AnyCrdt>({ number, isWhole }: DiskRecord<T>): DiskRecord<T> {
-  return { number, size: held, delta: undefined, isWhole }
+  return recordOf(number, held, undefined, isWhole)
 }

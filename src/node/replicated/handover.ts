@@ -12,8 +12,7 @@ import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
-import { DecodeError } from '../../codec/decode-error'
-import { emptyDelta, type Replica, replicaOf } from '../../replica/replica'
+import { type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { lifeIn, note, persist } from '../effects'
 import type { NodeStart } from '../node-event'
@@ -22,8 +21,8 @@ import { classes } from '../node-message'
 import type { LeftWriter } from '../node-state'
 import { setFollower, shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
-import { readText } from '../wire/blobs'
-import { type Classes, tell, writerIn } from './class-data'
+import { readText, tryDecode } from '../wire/blobs'
+import { type Classes, setReplica, writerIn } from './class-data'
 import type { ClassSettings } from './class-settings'
 
 /** The key of the record. Releases that do not know it leave it as it is. */
@@ -37,8 +36,9 @@ export function findWriters(context: StepContext, { records, uncopiedId, wallMs 
   if (uncopiedId === undefined) return
   context.handover = { uncopiedId, found: undefined }
   const record = records.get(writersRecord)
-  const writers = record === undefined ? [] : decodeWriters(record, uncopiedId, wallMs)
-  if (record === undefined || writers.length === 0) return
+  // A later release may write another format. Its writers are not reused.
+  const writers = record && tryDecode(() => decodeWriters(record, uncopiedId, wallMs))
+  if (!record || !writers?.length) return
   const token = persist(context, writersRecord, undefined)
   context.handover = { uncopiedId, found: { record, writers, token, lacks: context.partial.lacks } }
 }
@@ -76,12 +76,12 @@ export function leaveWriters(context: StepContext, settings: Classes): void {
 }
 
 function writeAs(context: StepContext, settings: ClassSettings, id: ReplicaId): void {
-  const { of, type } = settings
+  const { of } = settings
   const before = shownOf(context, of)
   const replica = replicaOf(id, before, before.log)
   if (of === 'causal') context.past = emptyContext()
   if (context.outbox[of].follower !== undefined) setFollower(context, of, { shown: replica })
-  else tell(context, settings, { kind: 'made', replica, delta: emptyDelta(type) })
+  else setReplica(context, settings, replica)
 }
 
 function lastOf(of: DataClass, { id, chains }: Replica<AnyCrdt>): readonly LeftWriter[] {
@@ -112,17 +112,11 @@ function encodeWriters(uncopiedId: string, wallMs: number, writers: readonly Lef
 /** Returns no writers if the record has expired, or if the storage is a copy. */
 function decodeWriters(record: Uint8Array, uncopiedId: string, wallMs: number): readonly LeftWriter[] {
   const head = byteReader(record, 0, record.length)
-  try {
-    const isOther = readText({ head }) !== uncopiedId
-    const ageMs = wallMs - Number(head.value())
-    if (isOther || !(ageMs >= 0 && ageMs <= keptMs)) return []
-    return head.list(() => {
-      const of = classes[head.uint()] ?? head.refuse('a class of data', 'another')
-      return { of, id: head.id(), counter: head.uint(), hash: head.uint() }
-    })
-  } catch (error) {
-    // A later release may write another format. Its writers are not used again.
-    if (error instanceof DecodeError) return []
-    throw error
-  }
+  const isOther = readText({ head }) !== uncopiedId
+  const ageMs = wallMs - Number(head.value())
+  if (isOther || !(ageMs >= 0 && ageMs <= keptMs)) return []
+  return head.list(() => {
+    const of = classes[head.uint()] ?? head.refuse('a class of data', 'another')
+    return { of, id: head.id(), counter: head.uint(), hash: head.uint() }
+  })
 }

@@ -3,7 +3,6 @@
 import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
 import type { Delta } from '../../replica/replica'
-import { emptyDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { FieldSet } from '../field-set'
@@ -14,7 +13,7 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { readText } from '../wire/blobs'
 import type { Classes } from './class-data'
-import { tell } from './class-data'
+import { setReplica } from './class-data'
 import { fieldsOf, lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './without-fields'
 
@@ -65,8 +64,7 @@ export function joinable(
   const lacks = unite(before, fieldsOf(context, settings[of], without))
   if (!covers(before, lacks)) {
     setLacks(context, settings, of, lacks)
-    const replica = withoutFields(type, context[of].sync.replica, lacks)
-    tell(context, settings[of], { kind: 'made', replica, delta: emptyDelta(type) })
+    setReplica(context, settings[of], withoutFields(type, context[of].sync.replica, lacks))
   }
   return withoutFields(type, delta, lacks)
 }

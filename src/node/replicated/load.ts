@@ -13,7 +13,7 @@ import { type Delta, emptyDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './class-state'
-import { emptyDisk, recordKey, recordOf, weightOf } from './disk'
+import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './disk'
 
 /** A start that finds more records than this writes the whole state as one. */
 const recordsMax = 64
@@ -90,17 +90,7 @@ export function load<T extends AnyCrdt>(
   const marksOf = (numbers: readonly number[]) => numbers.map(number => markKey(of, number))
   return {
     version,
-    disk:
-      last === undefined
-        ? emptyDisk()
-        : {
-            gathered: undefined,
-            writing: undefined,
-            records: found,
-            next: last + 1,
-            saved: version.seen,
-            isReplaced: false,
-          },
+    disk: last === undefined ? emptyDisk() : diskOf(found, last + 1, version.seen),
     damaged,
     kept: kept.map(keyOf),
     useless: [...damaged, ...useless, ...marksOf(marked.filter(number => !kept.includes(number)))],
@@ -122,7 +112,7 @@ export function numbersOf(prefix: string, keys: readonly string[]): readonly num
 }
 
 /** Stored data is read whatever its size. Limits apply only to data from peers. */
-export const noLimits: Limits = { sizeMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY }
+export const noLimits: Limits = { sizeMax: Infinity, depthMax: Infinity }
 
 function read<T extends AnyCrdt>(
   type: T,

@@ -42,7 +42,7 @@ export interface Growth {
  * the map, because writing a weak entry for each change would cost a twentieth of its time.
  */
 const bounds = /* @__PURE__ */ new WeakMap<object, number>()
-const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Number.POSITIVE_INFINITY }
+const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Infinity }
 /** Upper bounds on the memory for each encoded byte, and on the overhead of a change. */
 const bytesPerByte = 128
 const bytesPerChange = 2048
@@ -108,31 +108,21 @@ const historyBytes = /* @__PURE__ */ foldReplicasOnce<Runs, number>(
 
 function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | undefined {
   const { type, before, after, elsewhere } = growth
-  const { fieldBytesMax, storeBytesMax, writersMax } = limits
-  const [old, next] = [before.state as StructState, after.state as StructState]
-  const over: Over[] = fieldsAcross(type, old, next).map(({ name, parts }) => {
-    const [had, has] = [heapSize(parts[0]), heapSize(parts[1])]
-    return {
-      what: `${show(name)} would take ${has} bytes of memory, and a field`,
-      had,
-      has,
-      most: fieldBytesMax,
-      option: 'fieldBytesMax',
-    }
-  })
-  const had = heapSize(old) + historyBytes(before.seen) + elsewhere
-  const has = bytes + historyBytes(after.seen) + elsewhere
-  over.push({
-    what: `All data would take ${has} bytes of memory, and this store`,
-    had,
-    has,
-    most: storeBytesMax,
-    option: 'storeBytesMax',
-  })
-  const exceeded = over.find(({ had, has, most }) => has > most && has > had)
-  if (exceeded !== undefined && !isRemoval(growth, exceeded)) {
-    const { what, most, option } = exceeded
-    return `${what} holds at most ${most}. Nothing was changed. Remove something first, or raise limits.${option} in the options of this store.`
+  const { writersMax } = limits
+  const usages = fieldsAcross(type, before.state, after.state).map(
+    ({ name, parts }): Usage => [show(name), 'a field', 'fieldBytesMax', heapSize(parts[0]), heapSize(parts[1])],
+  )
+  const total = (stateBytes: number, { seen }: Delta<AnyCrdt>): number => stateBytes + historyBytes(seen) + elsewhere
+  usages.push(['All data', 'this store', 'storeBytesMax', total(heapSize(before.state), before), total(bytes, after)])
+  for (const [subject, holder, option, had, has] of usages) {
+    const most = limits[option]
+    if (has <= most || has <= had) continue
+    const mayBeTombstones = has <= marksShare * most || has <= had + marksBytes
+    if (mayBeTombstones && isRemoval(growth)) break
+    return (
+      `${subject} would take ${has} bytes of memory, and ${holder} holds at most ${most}. Nothing was changed. ` +
+      `Remove something first, or raise limits.${option} in the options of this store.`
+    )
   }
   const writers = countReplicas(after.seen)
   if (writers <= writersMax || writers <= countReplicas(before.seen)) return undefined
@@ -140,16 +130,9 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
 }
 
 /** The memory of a field or store before and after a change, and its limit. */
-interface Over {
-  readonly what: string
-  readonly had: number
-  readonly has: number
-  readonly most: number
-  readonly option: keyof HeldLimits
-}
+type Usage = readonly [subject: string, holder: string, option: keyof HeldLimits, before: number, after: number]
 
-function isRemoval({ type, before, after }: Growth, { had, has, most }: Over): boolean {
-  if (has > marksShare * most && has > had + marksBytes) return false
+function isRemoval({ type, before, after }: Growth): boolean {
   const news = diff(type, after, before)
   return fieldsAcross(type, news.state).every(
     ({ type: child, parts: [part] }) => part === child.bottom || removesOnly(writer => child.write(writer, part)),

@@ -131,18 +131,21 @@ export function tellMachines(context: StepContext, settings: Replicated, told: E
 }
 
 export function replicatedTimerOut(context: StepContext, settings: Replicated, timer: ReplicatedTimer): void {
-  if (timer.length === 3) {
-    const told = { kind: 'timer', timer: timer[2] } as const
-    // The copy may have ended since it set the timer.
-    const copy = context.partial.copies.get(timer[1] as number)
-    if (timer[1] === 'sync') tell(context, settings[timer[0]], told)
-    else if (copy !== undefined) settings.peers().tellCopy(context, copy, told)
-  } else if (timer[1] === 'compact') {
+  if (timer[0] === 'replicated') {
     context.isCompacting = false
     for (const of of classes) settings.peers().compactClass(context, settings[of], settings)
-  } else if (timer[1] === 'aside') settings.oldStorage().mergeAside(context, settings[timer[0]])
-  else if (timer[1] === 'disk' && isOfflineBurst(context, timer[0])) setTimer(context, [timer[0], 'burst'], burstMs)
-  else write(context, settings[timer[0]])
+    return
+  }
+  const { 0: of, 1: name } = timer
+  if (timer.length === 3) {
+    const input = { kind: 'timer', timer: timer[2] } as const
+    // The copy may have ended since it set the timer.
+    const copy = context.partial.copies.get(name as number)
+    if (name === 'sync') tell(context, settings[of], input)
+    else if (copy !== undefined) settings.peers().tellCopy(context, copy, input)
+  } else if (name === 'aside') settings.oldStorage().mergeAside(context, settings[of])
+  else if (name === 'disk' && isOfflineBurst(context, of)) setTimer(context, [of, 'burst'], burstMs)
+  else write(context, settings[of])
 }
 
 function tellCopies(context: StepContext, settings: Replicated, of: DataClass, told: Told): void {

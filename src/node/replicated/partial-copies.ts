@@ -17,7 +17,15 @@ import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { marksWithin } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { emptyDeltaLog, logDelta, loggedDeltas, makeDelta, replicaOf, withoutHistory } from '../../replica/replica'
+import {
+  deltaOf,
+  emptyDeltaLog,
+  logDelta,
+  loggedDeltas,
+  makeDelta,
+  replicaOf,
+  withoutHistory,
+} from '../../replica/replica'
 import { carriedIn, withCarried } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
@@ -148,13 +156,13 @@ function withSkippedDots(
   )
   const seen = mapReplicas(part.seen, (runs, id) => {
     const skipped = subtractRuns(getOf(all, id) ?? [], getOf(later, id) ?? [])
-    const from = skipped[runReaching(skipped, runs[0] as number)] ?? Number.POSITIVE_INFINITY
+    const from = skipped[runReaching(skipped, runs[0] as number)] ?? Infinity
     return from < (runs[0] as number) ? runs.with(0, from) : runs
   })
   const ahead = subtractContexts(part.ahead, subtractContexts(all, later))
   if (sameContexts(seen, part.seen) && ahead === part.ahead) return part
   const chains = marksWithin(replica.chains, part.chains, seen)
-  return makeDelta<AnyCrdt>(part.names, seen, ahead, chains, part.stamp, part.state)
+  return deltaOf({ ...part, seen, ahead, chains })
 }
 
 /** Applies a confirmed delta to the copies. Returns the peers that cannot merge it and must reset. */
@@ -172,16 +180,13 @@ export function growCopies(
     if (copy.isQuiet && hasNoEffect(copy, own)) continue
     const part = copy.isQuiet ? withSkippedDots(context, copy, own) : own
     const whole = (): Delta<AnyCrdt> => partOf(type, copy, context[of].sync.replica)
-    const delta = lacksHistory(copy) ? visibleNews(copy, part, whole) : part
+    const isStripped = lacksHistory(copy)
+    const delta = isStripped ? visibleNews(copy, part, whole) : part
     // Confirmed state may have gained more in this step, which `whole` includes.
     const isLatest = contextLeq(delta.seen, joinContexts(before.seen, part.seen))
-    const revives = lacksHistory(copy) && hasRevivals(delta)
-    if (
-      lacksHistory(copy) &&
-      (revives || hasRevivals(part)) &&
-      needsReset(whole(), before.seen, isLatest ? part : undefined)
-    )
-      stale.push(...copy.peers)
+    const revives = isStripped && hasRevivals(delta)
+    const undoesDeletion = revives || (isStripped && hasRevivals(part))
+    if (undoesDeletion && needsReset(whole(), before.seen, isLatest ? part : undefined)) stale.push(...copy.peers)
     else {
       const next = revives ? { ...copy, hasRevivals: true } : copy
       // One patch has the rows of the whole step, so one message must have the other fields.

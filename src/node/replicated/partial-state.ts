@@ -1,6 +1,7 @@
 /**
  * The fields that this node may not read, and the partial copies that it sends to peers with a `read` list.
  */
+
 import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { declaredField } from '../../types/struct'
@@ -9,6 +10,7 @@ import { membersKey } from '../members'
 import type { DataClass } from '../node-message'
 import type { OutboxState } from '../outbox/state'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/sync'
+import { none } from '../sync/sync-state'
 import type { ClassState } from './class-state'
 
 /** Lists of fields may hold rules (`field-set.ts`). */
@@ -79,8 +81,6 @@ export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKn
 export function hiddenFor({ outbox }: { readonly outbox: OutboxState }, peer: string): readonly string[] {
   return (outbox.hidesFields && outbox.contacts.get(peer)?.event.hidden) || none
 }
-
-const none: readonly string[] = []
 
 interface OfClass {
   readonly of: DataClass

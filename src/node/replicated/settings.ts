@@ -46,7 +46,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
   const limits = heldLimits(options.limits)
   const ruleFor = (of: DataClass, type: AnyCrdt): ClassSettings['judge'] =>
     changeFilter && ((from, versions, delta) => peers().judge(changeFilter, of, type, from, versions, delta))
-  const classOf = (of: DataClass, type: AnyCrdt, delivery: 'arrival' | 'causal'): ClassSettings => {
+  const classOf = (of: DataClass, type: AnyCrdt, isOrdered = false): ClassSettings => {
     const machineOf: ClassSettings['machineOf'] = (type, canApply) => {
       const judge = ruleFor(of, type)
       const fits: SyncOptions<AnyCrdt>['fits'] = (delta, { before, after }, elsewhere) =>
@@ -58,7 +58,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
           ...(judge && { judge }),
           fits,
           type,
-          delivery,
+          delivery: isOrdered ? 'causal' : 'arrival',
         },
         extensions,
       )
@@ -73,22 +73,22 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
       groupMs,
       isVolatile,
       isReliable,
-      isOrdered: delivery === 'causal',
+      isOrdered,
     }
   }
   return {
-    eventual: classOf('eventual', eventual, options.isOrdered ? 'causal' : 'arrival'),
-    causal: classOf('causal', causal, 'causal'),
+    eventual: classOf('eventual', eventual, options.isOrdered),
+    causal: classOf('causal', causal, true),
     groups: options.groups ?? {},
     compactMs,
     compactDots,
     isReliable,
     messageBytes: how.messageBytes,
     batchMs: how.batchMs ?? 5,
-    clockAheadMs: how.clockAheadMs ?? Number.POSITIVE_INFINITY,
+    clockAheadMs: how.clockAheadMs ?? Infinity,
     decodeLimits: how.limits ?? {},
     changeFilter,
     limits,
-    ownLimits: { ...limits, writersMax: Number.POSITIVE_INFINITY },
+    ownLimits: { ...limits, writersMax: Infinity },
   }
 }

@@ -4,7 +4,6 @@
  * It runs before all other parts, so a description precedes the data that it describes, on disk and on each connection.
  */
 
-import { DecodeError } from '../../codec/decode-error'
 import { once } from '../../core/base/memo'
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import type { Translator } from '../../types/versions/version-reader'
@@ -12,7 +11,7 @@ import { schemasWith } from '../../types/versions/version-reader'
 import { persist, send } from '../effects'
 import type { MessageCodec, Part, StepContext } from '../part'
 import { numbersOf } from '../replicated/load'
-import { checked, opened, readFlag } from '../wire/blobs'
+import { checked, opened, readFlag, tryDecode } from '../wire/blobs'
 import type { Description } from './description'
 import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from './description'
 import type { KnownVersion, PeerVersion, SchemaState } from './state'
@@ -49,12 +48,7 @@ export function schemaRecord(number: number, text: string): { readonly key: stri
 
 /** Returns undefined for a damaged record. */
 function storedText(bytes: Uint8Array | undefined): string | undefined {
-  try {
-    return bytes && opened(bytes, recordMark, from => String(from.head.value()))
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
+  return bytes && tryDecode(() => opened(bytes, recordMark, from => String(from.head.value())))
 }
 
 export function schemaPart(

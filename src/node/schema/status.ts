@@ -9,6 +9,7 @@ import { layoutOf } from '../../types/layout'
 import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
 import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
 import { shownOf } from '../outbox/context'
 import { hasMoreFields, layoutOfAll, withoutNames } from './description'
@@ -81,7 +82,7 @@ export function schemaStatus(
     const bytes = translator?.carriedSize(part) ?? 0
     if (bytes > 0) sizes.set(name, (sizes.get(name) ?? 0) + bytes)
   }
-  for (const of of ['eventual', 'causal'] as const) {
+  for (const of of classes) {
     const state = shownOf(node, of).state as StructState
     for (const field of carriedIn(types[of], state)) count(field.name, field)
     types[of].children.forEach(([name, type], at) => {

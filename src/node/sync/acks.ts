@@ -43,7 +43,7 @@ export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number):
 export function scheduleAckAt(step: Step, peer: PeerDraft, dueMs: number, latestMs: number = dueMs): void {
   const { state } = step
   // If only this acknowledgement is pending, postpone the timer too, so that it does not fire too early.
-  if (dueMs > peer.ackDueMs && state.pendingAcks.length === 1) state.ackTimerMs = Number.POSITIVE_INFINITY
+  if (dueMs > peer.ackDueMs && state.pendingAcks.length === 1) state.ackTimerMs = Infinity
   peer.ackDueMs = dueMs
   peer.ackLatestMs = latestMs
   if (!state.pendingAcks.includes(peer.name)) state.pendingAcks = [...state.pendingAcks, peer.name]
@@ -60,10 +60,10 @@ function setAckTimer(step: Step, dueMs: number): void {
 export function sendDueAcks(step: Step): void {
   const { state } = step
   const left: string[] = []
-  let nextMs = Number.POSITIVE_INFINITY
+  let nextMs = Infinity
   for (const name of state.pendingAcks) {
     const { ackDueMs, isLost, unanswered } = state.peers.get(name) ?? unknownPeer
-    if (ackDueMs === Number.POSITIVE_INFINITY) continue
+    if (ackDueMs === Infinity) continue
     // The peer is unreachable. It resends after reconnecting, and is acknowledged then.
     if (isLost || unanswered > 2) cancelAck(editPeer(step, name))
     else if (ackDueMs <= step.nowMs) sendAck(step, editPeer(step, name))
@@ -73,12 +73,12 @@ export function sendDueAcks(step: Step): void {
     }
   }
   state.pendingAcks = left.length === 0 ? none : left
-  state.ackTimerMs = Number.POSITIVE_INFINITY
+  state.ackTimerMs = Infinity
   setAckTimer(step, nextMs)
 }
 
 function cancelAck(peer: PeerDraft): void {
-  peer.ackDueMs = peer.ackLatestMs = Number.POSITIVE_INFINITY
+  peer.ackDueMs = peer.ackLatestMs = Infinity
 }
 
 /** Reports how much of the peer's outbox is merged, and which changes are saved here. */

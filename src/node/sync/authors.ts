@@ -17,19 +17,13 @@ export function announceSaved(step: Step): void {
   const { members, authors, authorsBefore, peers, saved } = state
   if (options.isReliable && !isMember(step)) return
   // A server always stays in the list: even as a non-member, it forwards all reports to its own clients.
-  state.authors = authors.filter(name => isServer(step, name))
-  state.authorsBefore = isAllSaved(step) ? none : authors
+  state.authors = authors.filter(name => peers.get(name)?.role === 'server')
+  state.authorsBefore = versionLeq(versionOf(state.replica.seen), saved) ? none : authors
   for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
     const peer = peers.get(name)
     if (peer === undefined || peer.isLost || peer.announcedSaved === saved) continue
     scheduleAckAt(step, editPeer(step, name), Math.min(peer.ackDueMs, step.nowMs + options.batchMs))
   }
-}
-
-const isServer = ({ state }: Step, name: string): boolean => state.peers.get(name)?.role === 'server'
-
-function isAllSaved({ state }: Step): boolean {
-  return versionLeq(versionOf(state.replica.seen), state.saved)
 }
 
 function mayWait({ state }: Step, name: string): boolean {

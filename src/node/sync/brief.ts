@@ -7,13 +7,13 @@
 import { hasSeen } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
-import { readerLender } from '../../codec/byte-reader'
+import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
 import type { Limits } from '../../codec/format'
 import { type Mark, replacementStamp } from '../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
 import type { Delta } from '../../replica/replica'
-import { makeDelta } from '../../replica/replica'
+import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 
 /** The compact encoding of one change. The writer's id is separate, so that a connection sends it only once. */
@@ -63,7 +63,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
     const before = getOf(chains, writer)?.findLast(mark => mark.counter === counter)
     if (before === undefined || checkOf(before) !== check || mayBeReplaced(before)) return undefined
     const delta = readNextChange(type, reader, writer, before)
-    if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
+    expectEnd(reader, bytes)
     return delta
   })
 }
@@ -78,7 +78,7 @@ export function withWritersHash<T extends AnyCrdt>(
   const type = (limits.schemas as Schemas)().writerType()
   if (type === undefined) return undefined
   const { chains } = deltaOfBrief<AnyCrdt>(type, replica, brief, { ...limits, schemas: undefined }) as Delta<AnyCrdt>
-  return makeDelta<T>(delta.names, delta.seen, delta.ahead, chains, delta.stamp, delta.state)
+  return deltaOf({ ...delta, chains })
 }
 
 /** Returns the offset of the state in a compact change. It follows four varints, which differ with every change. */
@@ -86,6 +86,11 @@ export function stateStart(bytes: Uint8Array): number {
   let at = 0
   for (let numbers = 0; numbers < 4 && at < bytes.length; at++) if ((bytes[at] as number) < 0x80) numbers++
   return at
+}
+
+export function expectEnd(reader: ByteReader, bytes: Uint8Array): void {
+  const left = bytes.length - reader.offset()
+  if (left > 0) reader.refuse('the end', `${left} more bytes`)
 }
 
 const lend = /* @__PURE__ */ readerLender()

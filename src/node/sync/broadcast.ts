@@ -15,7 +15,15 @@ import type { Receiver, Step } from './extensions'
 import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
 import { isByWriter, type Payload, payloadOf } from './payload'
 import { activePeer, editPeer, spacingMs } from './step'
-import { acknowledge, type OutStream, type SharedFlight, type SharedStream, seenWith } from './stream'
+import {
+  acknowledge,
+  bytesInFlight,
+  flightOf,
+  type OutStream,
+  type SharedFlight,
+  type SharedStream,
+  seenWith,
+} from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
 import type { Peer } from './sync-state'
 
@@ -115,17 +123,13 @@ const flightsMax = 256
 /** Records a broadcast, and drops those that exceed the window. */
 function withBroadcast({ flights, first }: SharedStream, flight: SharedFlight, windowBytes: number): SharedStream {
   const all = [...flights, flight]
-  let bytes = all.reduce((sum, each) => sum + each.bytes, 0)
-  let gone = 0
-  while (gone < all.length - 1 && (all.length - gone > flightsMax || bytes > windowBytes))
-    bytes -= (all[gone++] as SharedFlight).bytes
-  const { upTo: next, sentMs } = flight
-  return {
-    next,
-    flights: gone === 0 ? all : all.slice(gone),
-    first: gone === 0 ? first : (all[gone - 1] as SharedFlight).upTo,
-    sentMs,
+  let bytes = bytesInFlight(all)
+  while (all.length > 1 && (all.length > flightsMax || bytes > windowBytes)) {
+    const oldest = all.shift() as SharedFlight
+    bytes -= oldest.bytes
+    first = oldest.upTo
   }
+  return { next: flight.upTo, flights: all, first, sentMs: flight.sentMs }
 }
 
 /** Returns true if a peer has not acknowledged a broadcast that was dropped. */
@@ -140,24 +144,22 @@ export function detach(step: Step, name: string, builder?: object): void {
   if (!out.isInStep) return
   const since = shared.flights.filter(({ upTo }) => upTo > Math.max(out.next, out.base))
   // A placeholder for the dropped broadcasts fills the window, so nothing else is sent until they are acknowledged.
-  const unknown = { upTo: shared.first, bytes: step.options.windowBytes, seen: emptyContext(), after: emptyContext() }
+  const dropped = lags(out, shared) ? [flightOf(shared.first, step.options.windowBytes)] : []
   if (out.flights.length === 0) out.sinceMs = since[0]?.sentMs ?? out.sinceMs
-  out.flights = [...out.flights, ...(lags(out, shared) ? [unknown] : []), ...since]
+  out.flights = [...out.flights, ...dropped, ...since]
   out.isInStep = false
   out.next = shared.next
   out.at = shared.next
   out.sentMs = shared.sentMs
 }
 
-/** Returns the send time of the oldest unacknowledged message, if there is one. */
-export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared: SharedStream): number | undefined {
+/** Returns the send time of the oldest unacknowledged message, or infinity if there is none. */
+export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared: SharedStream): number {
   if (flights.length > 0) return sinceMs
   const from = Math.max(base, next)
   // Search from the end, because most peers have acknowledged all but the last few.
-  let at = shared.flights.length
-  while (at > 0 && (shared.flights[at - 1] as SharedFlight).upTo > from) at--
-  const sentMs = shared.flights[at]?.sentMs
-  return sentMs === undefined ? undefined : Math.max(sentMs, sinceMs)
+  const sentMs = shared.flights[shared.flights.findLastIndex(({ upTo }) => upTo <= from) + 1]?.sentMs
+  return Math.max(sentMs ?? Infinity, sinceMs)
 }
 
 /** Applies an acknowledgement that leaves its sender in step. Returns false for any other. */

@@ -12,25 +12,28 @@ import { encode } from '../../replica/encode'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { ExtensionName, Receiver, Step } from './extensions'
-import { isLarge, isLong } from './item-size'
+import { isLarge, isLong, noBytes } from './item-size'
 import { outboxEnd, outboxFirst } from './outbox'
 import { note, scheduleBatch, send } from './step'
-import { addFlight, type OutStream } from './stream'
+import { addFlight, flightOf, type OutStream } from './stream'
 import type { Peer } from './sync-state'
 import type { Lacking, Snapshot } from './transfer'
 
 /** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
 export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {
-  const { transfer } = peer
   if (out.next < outboxFirst(step.state.outbox)) return true
   // Deltas that were rejected together are tried one by one: as a whole they would be rejected again.
   if (out.flights.length > 0 || out.next < out.singlyUpTo) return false
-  if (transfer?.kind === 'fragments' && transfer.life === out.life) return true
-  return needsSnapshot(step, peer, out) || (hasLargeState(step) && hasNothing(step, peer))
+  if (peer.transfer?.kind === 'fragments') return true
+  return needsSnapshot(step, peer, out) || lacksLargeState(step, peer)
 }
 
 function hasLargeState({ options, state }: Step): boolean {
   return isLarge(options.type, state.replica.state, options.largeEntries)
+}
+
+function lacksLargeState(step: Step, peer: Peer): boolean {
+  return hasLargeState(step) && hasNothing(step, peer)
 }
 
 function hasNothing({ state }: Step, { seen }: Peer): boolean {
@@ -54,8 +57,7 @@ function needsSnapshot(step: Step, peer: Peer, { next, flights, singlyUpTo }: Ou
 /** Continues a running transfer, or else chooses a method. */
 export function catchUp(step: Step, peer: Receiver): void {
   const { options, state, extensions } = step
-  const { out } = peer
-  const transfer = peer.transfer?.life === out.life ? peer.transfer : undefined
+  const { out, transfer } = peer
   if (transfer?.kind === 'fragments') {
     if (isReady(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
   } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
@@ -63,7 +65,7 @@ export function catchUp(step: Step, peer: Receiver): void {
   else if (needsSnapshot(step, peer, out)) sendSnapshot(step, peer)
   else if (sendBegin(step, peer)) return
   // Check this before the delta log, which could return the whole large state as one delta.
-  else if (hasLargeState(step) && hasNothing(step, peer)) startFragments(step, peer)
+  else if (lacksLargeState(step, peer)) startFragments(step, peer)
   else {
     const { kind, delta } = loggedChanges(options.type, state.replica, peer.seen)
     sendLacking(step, peer, kind, delta)
@@ -85,8 +87,6 @@ function sendBegin(step: Step, peer: Receiver): boolean {
   return true
 }
 
-const nothing = /* @__PURE__ */ new Uint8Array(0)
-
 /**
  * Sends a delta in one message or in fragments. A large one first starts a range comparison to find a smaller
  * difference, unless it is the result of one (`found`).
@@ -96,7 +96,7 @@ function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyC
   const lacking = { upTo: outboxEnd(step.state.outbox), delta }
   const isMuch = kind === 'state' && hasLargeState(step)
   const isTooLong = !isMuch && isLong(type, delta.state)
-  const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? nothing : encode(type, delta)
+  const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
   if (isTooLong || bytes.length > messageBytes) startFragments(step, peer, lacking)
   else if (!isMuch && (kind === 'found' || bytes.length <= windowBytes))
     sendWhole(step, peer, kind === 'state', lacking, bytes)
@@ -115,7 +115,7 @@ function sendWhole(
 ): void {
   if (countReplicas(seen) === 0) out.next = upTo
   else {
-    addFlight(out, { upTo, bytes: bytes.length, seen, after: seen }, step.nowMs)
+    addFlight(out, flightOf(upTo, bytes.length, seen), step.nowMs)
     note(step, isState ? 'full-state fallback' : 'changes since')
     send(step, name, { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes, isPatient })
   }

@@ -8,6 +8,7 @@ import { stampMax } from '../../clocks/hlc'
 import { countReplicas } from '../../clocks/replica-map'
 import type { DotWithStamp, Writer } from '../../codec/format'
 import { sizeWriter } from '../../codec/size-writer'
+import { once } from '../../core/base/memo'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
@@ -31,7 +32,7 @@ export function accepts(
   const { wallMs, time, elsewhere = 0 } = step.event
   const { replica: before, barred, session } = step.state
   const { name, role } = peer
-  const now = clockAheadMs < Number.POSITIVE_INFINITY ? (time ?? { fromMs: wallMs, toMs: wallMs }) : undefined
+  const now = clockAheadMs < Infinity ? (time ?? { fromMs: wallMs, toMs: wallMs }) : undefined
   const refused = (reason: string): false => {
     refuse(step, name, reason)
     return false
@@ -58,8 +59,10 @@ export function accepts(
   // Between equal peers, disconnect instead: a small device must not make its peers discard their data.
   if (problem !== undefined) return role === undefined ? refused(problem) : rejected({ reason: problem, data: [] })
   if (now === undefined || role === 'server') return true
-  const judging = { aheadMs: clockAheadMs, isClient: role === 'client', hasRule: rule !== undefined }
-  const isAhead = isTooFarAhead(type, before, delta, judging, now)
+  const isClient = role === 'client'
+  // Between equal peers without a rule, either clock may be wrong.
+  const mostMs = isClient || rule ? clockAheadMs : Math.max(clockAheadMs, yearMs)
+  const isAhead = isTooFarAhead(type, before, delta, now, mostMs, isClient)
   if (isAhead === true) return rejected({ reason: tooFarAhead, data: [] }, now.toMs)
   if (isAhead === 'unknown') note(step, 'clock in doubt')
   return isAhead === false
@@ -87,30 +90,22 @@ function barredIn(
 const perMs = 1024
 const yearMs = 365 * 86_400_000
 
-interface ClockCheck {
-  readonly aheadMs: number
-  readonly isClient: boolean
-  /** True if this node has a change filter of the application. */
-  readonly hasRule: boolean
-}
-
 /**
  * Returns true if a change's stamps are too far ahead of this clock, and `unknown` if that depends on a recent clock
  * jump.
  *
  * A stamp may always be a second later than the stamps here, or writers who have seen those would be locked out.
- * Between equal peers the limit is at least a year, since either clock may be wrong. An empty replica accepts any of
- * their stamps that leaves room for later ones.
+ * An empty replica accepts any stamp of an equal peer that leaves room for later ones.
  */
 function isTooFarAhead<T extends AnyCrdt>(
   type: T,
   before: Delta<T>,
   delta: Delta<T>,
-  { aheadMs, isClient, hasRule }: ClockCheck,
   { fromMs, toMs }: Span,
+  mostMs: number,
+  isClient: boolean,
 ): boolean | 'unknown' {
   const stamp = Math.max(delta.stamp, latestStampIn(type, delta.state))
-  const mostMs = isClient || hasRule ? aheadMs : Math.max(aheadMs, yearMs)
   const isBeyond = (wallMs: number): boolean => stamp > Math.max((wallMs + mostMs) * perMs, before.stamp + 1000 * perMs)
   if (!isBeyond(fromMs)) return false
   if (!isBeyond(toMs)) return 'unknown'
@@ -123,9 +118,8 @@ export const latestStampIn: (type: AnyCrdt, state: unknown) => number = /* @__PU
 /** Reuses one writer, because creating it takes longer than scanning a small change. */
 function stampFinder(): (type: AnyCrdt, state: unknown) => number {
   let latest = 0
-  let writer: Writer | undefined
-  const makeWriter = (): Writer => {
-    const made: Writer = Object.assign(sizeWriter(), {
+  const writer: () => Writer = once(() =>
+    Object.assign(sizeWriter(), {
       stamp(stamp: number) {
         latest = Math.max(latest, stamp)
       },
@@ -136,16 +130,14 @@ function stampFinder(): (type: AnyCrdt, state: unknown) => number {
       ) {
         for (const entry of entries) {
           if (isStamped) latest = Math.max(latest, entry.stamp)
-          if (entry.stamp >= 0) write(entry, made)
+          if (entry.stamp >= 0) write(entry, writer())
         }
       },
-    })
-    return made
-  }
+    }),
+  )
   return (type, state) => {
     latest = 0
-    writer ??= makeWriter()
-    type.write(writer, state)
+    type.write(writer(), state)
     return latest
   }
 }

@@ -1,12 +1,14 @@
 /**
  * The handshake: sends `hello`, and updates the knowledge about a peer from its `hello` and `ack` messages.
  */
+
 import { joinContexts, sharedContext } from '../../clocks/causal-context'
 import { joinVersions } from '../../clocks/version-vector'
 import { scheduleAck } from './acks'
 import type { Receiver, Step } from './extensions'
 import { outboxEnd } from './outbox'
-import { activePeer, copyStream, editPeer, isMember, note, refuse, send, setRow, streamOf } from './step'
+import { activePeer, editPeer, isMember, note, refuse, send, setRow, streamOf } from './step'
+import { copyStream } from './stream'
 import type { MessageOf } from './sync-message'
 import { type Peer, unknownPeer } from './sync-state'
 
@@ -43,7 +45,7 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
     if (out !== undefined) note(step, 'peer restarted')
     if (peer.inbox?.life !== session) peer.inbox = undefined
     if (peer.incoming?.life !== session) peer.incoming = undefined
-    peer.out = copyStream(session)
+    peer.out = copyStream({ life: session })
     peer.transfer = undefined
     peer.query = undefined
     peer.needsUpgrade = false

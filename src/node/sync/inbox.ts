@@ -37,9 +37,8 @@ export function heldBytes({ early }: Inbox): number {
 export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
   const others = inbox.early.filter(({ from, upTo }) => from !== interval.from || upTo > interval.upTo)
   const isHeld = others.some(({ from }) => from === interval.from)
-  const bytes = heldBytes({ ...inbox, early: others }) + (interval.bytes?.length ?? 0)
-  if (isHeld || others.length >= earlyMax || bytes > bytesMax) return inbox
-  return { ...inbox, early: [...others, interval].sort((a, b) => a.from - b.from) }
+  const next = { ...inbox, early: [...others, interval].sort((a, b) => a.from - b.from) }
+  return isHeld || others.length >= earlyMax || heldBytes(next) > bytesMax ? inbox : next
 }
 
 /** The inbox after everything before `upTo` was joined. */

@@ -14,6 +14,8 @@ import { eachLeaf } from './leaf-fields'
 /** All releases accept messages of 16 MiB. This leaves room for headers. */
 export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024
 
+export const noBytes: Uint8Array = /* @__PURE__ */ new Uint8Array(0)
+
 /** The initial number of entries in each measured part of a text or list. */
 const entriesMax = 2500
 
@@ -52,7 +54,7 @@ function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
     const bytes = bytesOf(type, part)
     if (bytes > bytesMax) {
       if (most === 1) return bytes
-      most = Math.max(1, most >> 1)
+      most >>= 1
     } else if (next === undefined) return 0
     else at = next
   }

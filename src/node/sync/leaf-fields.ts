@@ -34,6 +34,10 @@ export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly
   return [...declared, ...new Map(carried.map(place => [placeId(place), place])).values()]
 }
 
+export function nonEmptyLeaves(type: AnyCrdt, state: unknown): Place[] {
+  return placesOf(type, state).filter(leaf => leaf.get(state) !== leaf.type.bottom)
+}
+
 /** A top-level field, with its part of each of some states. */
 export interface FieldParts extends FieldKey {
   readonly parts: readonly unknown[]

@@ -7,6 +7,7 @@
 
 import { type CausalContext, contextLeq } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
+import { valuesEqual } from '../../codec/value'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
 import { emptyLog, type Log, logDropFirst, logGet, logItems, logPush, logRelease } from '../../core/collections/log'
@@ -52,8 +53,7 @@ export interface Outbox<T extends AnyCrdt> {
   readonly milestones: readonly Milestone[]
   /** The total memory of this session's deltas, including dropped ones. */
   readonly bytes: number
-  /** Counts the truncations that the memory limit caused. */
-  readonly releases: number
+
   readonly max: number
   /** A cache of recently encoded intervals. */
   readonly known: readonly Interval<T>[]
@@ -83,7 +83,7 @@ const longBytes = 16_384
 /** `before` is the causal context at the start of the session. */
 export function emptyOutbox<T extends AnyCrdt>(before: CausalContext, max: number): Outbox<T> {
   const milestones = [{ number: 1, before, bytes: 0 }]
-  return { entries: noEntries, milestones, bytes: 0, releases: 0, max, known: noneKnown }
+  return { entries: noEntries, milestones, bytes: 0, max, known: noneKnown }
 }
 
 const noneKnown: readonly never[] = []
@@ -116,30 +116,28 @@ export function outboxPush<T extends AnyCrdt>(
   const eighth = Math.max(1, max >> 3)
   const isDue = (number - 1) % eighth === 0 || bytesBefore - (milestones.at(-1) as Milestone).bytes >= heldBytesMax / 8
   if (isDue && number > 1) milestones = [...milestones, { number, before, bytes: bytesBefore }]
-  const isFull = total - (milestones[0] as Milestone).bytes > heldBytesMax
-  while (
-    milestones.length > 1 &&
-    (entries.length >= max || total - (milestones[0] as Milestone).bytes > heldBytesMax)
-  ) {
-    const [first, ...rest] = milestones as readonly [Milestone, ...Milestone[]]
-    entries = logDropFirst(entries, (rest[0] as Milestone).number - first.number)
-    milestones = rest
+  while (milestones.length > 1 && (entries.length >= max || exceedsMemory(milestones, total))) {
+    milestones = milestones.slice(1)
+    entries = logDropFirst(entries, (milestones[0] as Milestone).number - 1 - entries.dropped)
   }
-  if (isFull) entries = logRelease(entries)
-  const releases = outbox.releases + (isFull ? 1 : 0)
+  if (exceedsMemory(outbox.milestones, total)) entries = logRelease(entries)
   const { delta, bytes } = entry
   const isShort = bytes === undefined || bytes.length <= longBytes
   return {
     entries: logPush(entries, isShort ? entry : { ...entry, bytes: undefined }),
     milestones,
     bytes: total,
-    releases,
     max,
     // Cache a long encoding, since it is about to be forwarded.
     known: isShort
       ? known
       : [{ first: number, upTo: number + 1, delta, bytes, isWhole: true }, ...known].slice(0, knownMax),
   }
+}
+
+/** Returns true if the deltas since the first milestone take too much memory. `total` is `Outbox.bytes`. */
+export function exceedsMemory(milestones: readonly Milestone[], total: number): boolean {
+  return total - (milestones[0] as Milestone).bytes > heldBytesMax
 }
 
 /** Estimates the memory of a delta. Small ones get a fixed size, because measuring takes as long as encoding. */
@@ -199,8 +197,7 @@ export function outboxInterval<T extends AnyCrdt>(
     )
   let interval = ofFirst()
   while (sizeOf(interval) > bytesMax && count > 1) {
-    const fitting = Math.floor((count * bytesMax) / sizeOf(interval))
-    count = Math.max(1, Math.min(count - 1, fitting))
+    count = Math.max(1, Math.floor((count * bytesMax) / sizeOf(interval)))
     interval = ofFirst()
   }
   // A long delta is slow to encode, and other peers will need it too.
@@ -208,10 +205,10 @@ export function outboxInterval<T extends AnyCrdt>(
   return [interval, isKept ? { ...outbox, known: [interval, ...known].slice(0, knownMax) } : outbox]
 }
 
-const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Number.POSITIVE_INFINITY
+const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Infinity
 
 function isOfSame({ delta: a }: OutboxEntry<AnyCrdt>, { delta: b }: OutboxEntry<AnyCrdt>): boolean {
-  return countReplicas(a.seen) === countReplicas(b.seen) && a.seen.ids.every((id, i) => id === b.seen.ids[i])
+  return countReplicas(a.seen) === countReplicas(b.seen) && valuesEqual(a.seen.ids, b.seen.ids)
 }
 
 /** A delta, and the position after it. */

@@ -13,12 +13,12 @@ import { authoredDots } from '../../clocks/initial-writer'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import type { Receiver, Step } from './extensions'
-import { placesOf } from './leaf-fields'
-import { outboxFirst } from './outbox'
+import { nonEmptyLeaves } from './leaf-fields'
+import { type Outbox, type OutboxEntry, outboxFirst } from './outbox'
 import { activePeer, note, streamOf } from './step'
 import { rewind } from './stream'
 import type { MessageOf } from './sync-message'
-import type { Peer, SyncState } from './sync-state'
+import type { Peer } from './sync-state'
 
 /** Resends rejected deltas one at a time. When a single one is rejected, reports it and stops the stream. */
 export function receiveRejection(step: Step, name: string, message: MessageOf<'rejected'>): void {
@@ -33,81 +33,52 @@ export function receiveRejection(step: Step, name: string, message: MessageOf<'r
   const isSingle = out.base < out.singlyUpTo
   // Ignore a rejection of an earlier message. The one in flight gets its own answer.
   if (isSingle && !(flight && contextLeq(seen, flight.seen))) return
-  const { count, upTo, isMixed, isMade, isServed, fields } = findRejected(
-    step.options.type,
-    state,
-    name,
-    out.base,
-    seen,
-  )
-  const isSplit = !isSingle && (isMixed ? count > 0 && state.begin !== undefined : count > 1)
+  const [entries, upTo] = entriesWith(state.outbox, out.base, seen)
+  const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
+  const hasOlder = !contextLeq(seen, covered)
+  // Changes from before the outbox can be sent separately only while `begin` is kept.
+  const canSplit = hasOlder ? entries.length > 0 && state.begin !== undefined : entries.length > 1
+  const isSplit = canSplit && !isSingle
   const peer = activePeer(step, name) as Receiver
   peer.transfer = undefined
   rewind(peer.out)
   Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
+
+  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
+  const isFromServer = ({ from = name }: { readonly from: string | undefined }): boolean => {
+    const source = state.peers.get(from)
+    return from !== name && source?.role === 'server' && !source.isLost
+  }
+  // Another server's snapshot cannot be sent separately from later changes. Resetting to each server in turn would
+  // never end.
+  const { copied } = state
+  const isOfOtherServer = hasOlder
+    ? copied && isFromServer(copied) && !contextsDisjoint(copied.seen, seen)
+    : entries.every(isFromServer)
+
   if (isSplit) step.sending?.sendTo(step, name)
   // The two servers settle this directly. If this node discarded the change, its source would send it again.
-  else if (isServed) note(step, 'change of another server rejected')
+  else if (isOfOtherServer) note(step, 'change of another server rejected')
   else {
-    // `mixed`: the changes could not be sent separately from older data that the peer lacked.
-    const origin = isMixed || (count > 1 && state.begin === undefined) ? 'mixed' : isMade ? 'made' : 'passed'
-    step.effects.push({
-      kind: 'rejected',
-      from: name,
-      dots: seen,
-      again,
-      data: data.length > 0 ? data : fields,
-      reason,
-      word,
-      wallMs,
-      origin,
-    })
+    const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
+    const isLocal = entries.every(({ from }) => from === undefined)
+    const origin = isMixed ? 'mixed' : isLocal ? 'made' : 'passed'
+    // With older changes among them, the entries do not show which fields are at fault.
+    const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
+    step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
   }
 }
 
-/**
- * Finds the outbox entries with the rejected changes. `isMade`: all were made here. `isServed`: all came from reachable
- * servers. `isMixed`: some changes are older than the entries.
- */
-function findRejected(
-  type: AnyCrdt,
-  { outbox, peers, copied }: SyncState<AnyCrdt>,
-  name: string,
-  base: number,
-  seen: CausalContext,
-) {
-  // The rejecting peer does not count as a source: it has lost the change in a crash, or discarded it.
-  const isServer = (from: string | undefined): boolean => {
-    const source = from === undefined || from === name ? undefined : peers.get(from)
-    return source?.role === 'server' && !source.isLost
-  }
-  const first = outboxFirst(outbox)
-  let known = emptyContext()
-  let [count, upTo, isMade, isServed] = [0, 0, true, true]
-  const fields = new Set<string>()
-  let number = Math.max(base, first)
-  for (const { delta, from } of logItems(outbox.entries, number - first)) {
-    number++
-    if (contextsDisjoint(delta.seen, seen)) continue
-    known = joinContexts(known, delta.seen)
-    count++
-    upTo = number
-    isMade &&= from === undefined
-    isServed &&= isServer(from)
-    for (const { names, type: of, get } of placesOf(type, delta.state))
-      if (get(delta.state) !== of.bottom) fields.add(names[0] ?? '')
-  }
-  const isMixed = !contextLeq(seen, known)
-  // Another server's snapshot cannot be sent separately from later changes. Resetting to each server in turn would
-  // never end.
-  const isCopied = copied !== undefined && isServer(copied.from) && !contextsDisjoint(copied.seen, seen)
-  return {
-    count,
-    upTo,
-    isMade,
-    isMixed,
-    isServed: isMixed ? isCopied : isServed && count > 0,
-    // If the changes cannot be separated, the fields at fault are unknown.
-    fields: isMixed ? [] : [...fields],
-  }
+/** Returns the entries from position `base` on that contain some of the dots, and the position after the last one. */
+function entriesWith(outbox: Outbox<AnyCrdt>, base: number, dots: CausalContext): [OutboxEntry<AnyCrdt>[], number] {
+  const start = Math.max(base, outboxFirst(outbox))
+  const entries = [...logItems(outbox.entries, start - outboxFirst(outbox))]
+  const matches = ({ delta }: OutboxEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
+  return [entries.filter(matches), start + entries.findLastIndex(matches) + 1]
+}
+
+function changedFields(type: AnyCrdt, entries: readonly OutboxEntry<AnyCrdt>[]): string[] {
+  return [
+    ...new Set(entries.flatMap(({ delta }) => nonEmptyLeaves(type, delta.state)).map(({ names }) => names[0] ?? '')),
+  ]
 }

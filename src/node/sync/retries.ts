@@ -19,7 +19,7 @@ const hellosMax = 12
 /** Sends the heartbeats and retries that are due, and sets the timer again. */
 export function tick(step: Step): void {
   const { state, nowMs } = step
-  state.tickMs = Number.POSITIVE_INFINITY
+  state.tickMs = Infinity
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     if (peer.isLost) continue
@@ -62,7 +62,7 @@ function retry(step: Step, name: string): void {
 
 function firstDue(step: Step): number {
   const { peers } = step.state
-  let dueMs = Number.POSITIVE_INFINITY
+  let dueMs = Infinity
   for (const name of peers.keys()) {
     const peer = peers.get(name) as Peer
     if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(step, peer), retryDue(step, peer))
@@ -83,14 +83,11 @@ function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
 function retryDue({ options: { retryMs, ackMs, isReliable }, state: { shared } }: Step, { out, role }: Peer): number {
   // A client postpones its acknowledgement while more changes arrive.
   const lateMs = isReliable && role === 'client' ? Math.max(0, plainClientFactor * ackMs - quietMs) : 0
-  if (out?.isInStep === true) {
-    const sinceMs = waitingSince(out, shared) ?? Number.POSITIVE_INFINITY
-    return Math.max(sinceMs, Math.min(sinceMs + lateMs, shared.sentMs)) + retryMs
-  }
+  const ackDueMs = (sinceMs: number, sentMs: number): number => Math.max(sinceMs, Math.min(sinceMs + lateMs, sentMs))
+  if (out?.isInStep) return ackDueMs(waitingSince(out, shared), shared.sentMs) + retryMs
   // Under backpressure, the messages are still queued and not lost.
-  if (out === undefined || out.isSlow || out.flights.length === 0) return Number.POSITIVE_INFINITY
-  const { sinceMs, sentMs, retries } = out
-  return Math.max(sinceMs, Math.min(sinceMs + lateMs, sentMs)) + retryMs * doubled(retries)
+  if (out === undefined || out.isSlow || out.flights.length === 0) return Infinity
+  return ackDueMs(out.sinceMs, out.sentMs) + retryMs * doubled(out.retries)
 }
 
 function doubled(times: number): number {

@@ -70,7 +70,7 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // Acknowledgements may come late, so a lone change does not wait for them.
   const isDue = isBatch || (options.isReliable && idleMs >= Math.max(1, spacing))
-  return isDue && retries === 0 && next >= singlyUpTo && bytesInFlight(peer.out) < options.windowBytes
+  return isDue && retries === 0 && next >= singlyUpTo && bytesInFlight(flights) < options.windowBytes
 }
 
 function sendNext(step: Step, peer: Receiver): void {

@@ -12,8 +12,8 @@ import type { AnyCrdt } from '../../types/contract'
 import { addAuthors, announceSaved } from './authors'
 import { detach, receiveSharedAck, rejoin } from './broadcast'
 import type { EventOf, Receiver, SendingExtension, Step } from './extensions'
-import { placesOf } from './leaf-fields'
-import { emptyOutbox, outboxEnd, outboxFirst, outboxPosition, outboxPush } from './outbox'
+import { nonEmptyLeaves } from './leaf-fields'
+import { emptyOutbox, exceedsMemory, outboxEnd, outboxFirst, outboxPosition, outboxPush } from './outbox'
 import { scheduleRetry, setTick, tick } from './retries'
 import { sendOrBatch, sendTo, sendToAll } from './send'
 import { editPeer, isMember, scheduleBatch } from './step'
@@ -24,22 +24,22 @@ export const sending: SendingExtension = {
     const { state } = step
     if (!state.isSending) open(step, event.kind === 'start' ? event : state)
     const { replica, outbox, saved, peers } = state
-    const name = event.kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
+    const { kind } = event
+    const name = kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
     const peer = name === undefined ? undefined : peers.get(name)
     if (peer?.out?.isInStep) {
-      if (event.kind === 'message' && event.message.kind === 'ack' && receiveSharedAck(step, peer, event.message))
-        return
+      if (kind === 'message' && event.message.kind === 'ack' && receiveSharedAck(step, peer, event.message)) return
       // The event concerns this peer alone.
       detach(step, peer.name)
     }
     handle(step, event)
-    if (event.kind === 'made' && state.outbox !== outbox) sendChange(step, event)
-    else if (event.kind === 'message' && state.replica !== replica) sendToAll(step, false)
-    else if (event.kind === 'connected' || (event.kind === 'pressed' && !event.isSlow)) sendOrBatch(step, event.peer)
-    else if (event.kind === 'saved' && state.saved !== saved) announceSaved(step)
-    else if (event.kind === 'timer' && event.timer === 'tick') tick(step)
-    else if (event.kind === 'timer' && event.timer === 'batch') sendToAll(step, true)
-    else if (event.kind === 'disconnected') {
+    if (kind === 'made' && state.outbox !== outbox) sendChange(step, event)
+    else if (kind === 'message' && state.replica !== replica) sendToAll(step, false)
+    else if (kind === 'connected' || (kind === 'pressed' && !event.isSlow)) sendOrBatch(step, event.peer)
+    else if (kind === 'saved' && state.saved !== saved) announceSaved(step)
+    else if (kind === 'timer' && event.timer === 'tick') tick(step)
+    else if (kind === 'timer' && event.timer === 'batch') sendToAll(step, true)
+    else if (kind === 'disconnected') {
       releaseSnapshot(step, event.peer)
       if (peer?.role === 'server') resumeStreams(step)
     }
@@ -52,7 +52,7 @@ export const sending: SendingExtension = {
     // A long encoding is cached only if there is another peer to forward it to.
     state.outbox = sender === undefined || state.peers.size > 1 ? outbox : { ...outbox, known: before.known }
     // When the outbox frees memory, the replica's log is dropped too.
-    state.replica = outbox.releases === before.releases ? replica : withoutLog(replica)
+    state.replica = exceedsMemory(before.milestones, outbox.bytes) ? withoutLog(replica) : replica
     if (outboxFirst(outbox) > 1) state.begin = undefined
     // A peer that was up to date stays so after its own delta.
     const out = sender?.transfer === undefined ? sender?.out : undefined
@@ -129,7 +129,7 @@ function limitStrangers(step: Step, added: string): void {
   const { peers } = state
   if (peers.size <= state.members.length + strangersMax || peers.get(added)?.role !== undefined) return
   let silent: readonly [string, number] | undefined
-  for (const [name, { heardMs = Number.NEGATIVE_INFINITY, role }] of peers)
+  for (const [name, { heardMs = -Infinity, role }] of peers)
     if (role === undefined && name !== added && !isMember(step, name) && (silent === undefined || heardMs < silent[1]))
       silent = [name, heardMs]
   if (silent !== undefined) state.peers = peers.without(silent[0])
@@ -141,7 +141,7 @@ function limitStrangers(step: Step, added: string): void {
  */
 function isVague(type: AnyCrdt, { state }: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean {
   if (bytes === undefined || bytes.length > vagueBytesMax) return false
-  return placesOf(type, state).some(place => place.type.kind === 'lattice' && place.get(state) !== place.type.bottom)
+  return nonEmptyLeaves(type, state).some(leaf => leaf.type.kind === 'lattice')
 }
 
 const vagueBytesMax = 16_384

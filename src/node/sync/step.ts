@@ -4,134 +4,17 @@
  * The step has a copy of the state, and copies a peer when it first edits it. Handlers change those copies and add
  * effects. So the machine stays pure, and a step that throws has changed nothing.
  */
+
 import { matrixUpdate } from '../../clocks/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
 import { getOf, setOf } from '../../clocks/replica-map'
 import { type VersionVector, versionLeq } from '../../clocks/version-vector'
-import type { AnyCrdt } from '../../types/contract'
 import type { PeerDraft, Step } from './extensions'
-import type { Draft, OutStream } from './stream'
+import type { OutStream } from './stream'
 import type { SyncMessage, SyncSession } from './sync-message'
-import { type Peer, type SyncState, unknownPeer } from './sync-state'
+import { copyPeer, type Peer, unknownPeer } from './sync-state'
 
 // The copy functions list every property, because a spread takes ten times as long and has a different hidden class.
-
-export function copyState(state: SyncState<AnyCrdt>): Step['state'] {
-  const {
-    self,
-    session,
-    members,
-    epoch,
-    replica,
-    peers,
-    matrix,
-    saved,
-    isSending,
-    loggedBytes,
-    outbox,
-    shared,
-    barred,
-    copied,
-    begin,
-    isBatching,
-    pendingAcks,
-    ackTimerMs,
-    authors,
-    authorsBefore,
-    isWarming,
-    tickMs,
-    snapshot,
-  } = state
-  return {
-    self,
-    session,
-    members,
-    epoch,
-    replica,
-    peers,
-    matrix,
-    saved,
-    isSending,
-    loggedBytes,
-    outbox,
-    shared,
-    barred,
-    copied,
-    begin,
-    isBatching,
-    pendingAcks,
-    ackTimerMs,
-    authors,
-    authorsBefore,
-    isWarming,
-    tickMs,
-    snapshot,
-  }
-}
-
-function copyPeer(name: string, peer: Peer): PeerDraft {
-  const {
-    seen,
-    saved,
-    heardMs,
-    role,
-    needsUpgrade,
-    readsNames,
-    isOnlySource,
-    out,
-    inbox,
-    helloMs,
-    unanswered,
-    announcedSaved,
-    transfer,
-    lastTransfer,
-    incoming,
-    query,
-    isLost,
-    ackDueMs,
-    ackLatestMs,
-  } = peer
-  return {
-    name,
-    seen,
-    saved,
-    heardMs,
-    role,
-    needsUpgrade,
-    readsNames,
-    isOnlySource,
-    out: out && copyStream(out.life, out),
-    inbox,
-    helloMs,
-    unanswered,
-    announcedSaved,
-    transfer,
-    lastTransfer,
-    incoming,
-    query,
-    isLost,
-    ackDueMs,
-    ackLatestMs,
-  }
-}
-
-/** Returns the stream to a session. By default, nothing was sent to it yet. */
-export function copyStream(life: SyncSession, from: Partial<OutStream> = {}): Draft<OutStream> {
-  const {
-    base = 0,
-    next = 0,
-    at = 0,
-    isInStep = false,
-    flights = [],
-    retries = 0,
-    sinceMs = 0,
-    sentMs = Number.NEGATIVE_INFINITY,
-    singlyUpTo = 0,
-    isStopped = false,
-    isSlow = false,
-  } = from
-  return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
-}
 
 /**
  * Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. `known`

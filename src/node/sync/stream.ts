@@ -5,7 +5,7 @@
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on
  * disk.
  */
-import { type CausalContext, joinContexts } from '../../clocks/causal-context'
+import { type CausalContext, emptyContext, joinContexts } from '../../clocks/causal-context'
 import type { SyncSession } from './sync-message'
 
 /** A step's own copy of a value. */
@@ -64,8 +64,30 @@ export interface OutStream {
   readonly isSlow: boolean
 }
 
-/** Returns the number of unacknowledged bytes. */
-export function bytesInFlight({ flights }: OutStream): number {
+/** Copies a stream. By default, nothing was sent yet. */
+export function copyStream({
+  life,
+  base = 0,
+  next = 0,
+  at = 0,
+  isInStep = false,
+  flights = [],
+  retries = 0,
+  sinceMs = 0,
+  sentMs = -Infinity,
+  singlyUpTo = 0,
+  isStopped = false,
+  isSlow = false,
+}: Partial<OutStream> & Pick<OutStream, 'life'>): Draft<OutStream> {
+  return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
+}
+
+/** Returns a message in flight whose acknowledgement confirms only the changes `seen`. */
+export function flightOf(upTo: number, bytes: number, seen = emptyContext()): Flight {
+  return { upTo, bytes, seen, after: seen }
+}
+
+export function bytesInFlight(flights: readonly Flight[]): number {
   return flights.reduce((sum, flight) => sum + flight.bytes, 0)
 }
 

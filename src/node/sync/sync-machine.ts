@@ -8,9 +8,8 @@
 import { contextLeq, emptyContext, versionOf } from '../../clocks/causal-context'
 import { matrixClock } from '../../clocks/matrix-clock'
 import { replicaIdParts } from '../../clocks/replica-id'
-import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
+import { countReplicas } from '../../clocks/replica-map'
 import { joinVersions } from '../../clocks/version-vector'
-import { orderedMap } from '../../core/collections/ordered-map'
 import { replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { quietMs, sendDueAcks } from './acks'
@@ -21,9 +20,9 @@ import { messageBytesDefault } from './item-size'
 import { emptyOutbox } from './outbox'
 import { isReachable } from './queries'
 import { receiveChanges } from './receive-changes'
-import { copyState, editPeer, isMember, scheduleBatch, setRow } from './step'
+import { editPeer, isMember, scheduleBatch, setRow } from './step'
 import type { SyncEvent, SyncMachine, SyncOptions, SyncView } from './sync'
-import { none, type Peer, type SyncState, sessionUnit, unknownPeer } from './sync-state'
+import { copyPeer, copyState, none, type Peer, type SyncState, sessionUnit } from './sync-state'
 
 /** Returns the machine that `sync` describes, with its optional code as an argument. */
 export function syncMachine<T extends AnyCrdt>(
@@ -34,7 +33,7 @@ export function syncMachine<T extends AnyCrdt>(
   const options = {
     isReliable,
     batchMs: 5,
-    heartbeatMs: isReliable ? Number.POSITIVE_INFINITY : 1000,
+    heartbeatMs: isReliable ? Infinity : 1000,
     retryMs,
     ackMs: Math.min(4000, Math.max(quietMs, 0.8 * retryMs)),
     outboxMax: 1024,
@@ -45,11 +44,14 @@ export function syncMachine<T extends AnyCrdt>(
     limits: {},
     canApply: undefined,
     judge: undefined,
-    clockAheadMs: Number.POSITIVE_INFINITY,
+    clockAheadMs: Infinity,
     fits: undefined,
     ...given,
   } as unknown as Settings
-  const initial = unstarted(options)
+  const initial = copyState({
+    replica: replica(options.type, 'unstarted'),
+    outbox: emptyOutbox(emptyContext(), options.outboxMax),
+  })
   const startsUnused = isUnused(options, initial)
   const machine: SyncMachine<AnyCrdt, SyncState<AnyCrdt>> = {
     initial,
@@ -78,35 +80,6 @@ export function syncMachine<T extends AnyCrdt>(
   }
   // Callers see only the public part of the state.
   return machine as unknown as SyncMachine<T, SyncView<T>>
-}
-
-/** Returns the state before `start`, in which other events are ignored. */
-function unstarted({ type, outboxMax }: Settings): SyncState<AnyCrdt> {
-  return {
-    self: '',
-    session: 0,
-    members: none,
-    epoch: 0,
-    replica: replica(type, 'unstarted'),
-    peers: orderedMap(),
-    matrix: matrixClock(0),
-    saved: emptyReplicaMap(),
-    isSending: false,
-    loggedBytes: 0,
-    outbox: emptyOutbox(emptyContext(), outboxMax),
-    shared: { next: 1, flights: none, first: 1, sentMs: Number.NEGATIVE_INFINITY },
-    barred: none,
-    copied: undefined,
-    begin: undefined,
-    isBatching: false,
-    pendingAcks: none,
-    ackTimerMs: Number.POSITIVE_INFINITY,
-    authors: none,
-    authorsBefore: none,
-    isWarming: false,
-    tickMs: Number.POSITIVE_INFINITY,
-    snapshot: undefined,
-  }
 }
 
 /**
@@ -225,7 +198,7 @@ function isUnused({ type, delivery }: Settings, state: SyncState<AnyCrdt>): bool
 }
 
 /** All clients of an unused machine share this record. No step may edit it after storing it. */
-const silentClient: Peer = /* @__PURE__ */ Object.assign({}, unknownPeer, { role: 'client', isLost: true } as const)
+const silentClient: Peer = /* @__PURE__ */ copyPeer('', { role: 'client', isLost: true })
 
 /** Sends a handshake, and forgets what was in flight on the previous connection. */
 function onConnected(step: Step, { peer: name, role, isOnlySource = false }: EventOf<'connected'>): void {

@@ -1,16 +1,20 @@
 /**
  * The state of a sync machine.
  */
+
 import { emptyContext } from '../../clocks/causal-context'
+import { matrixClock } from '../../clocks/matrix-clock'
 import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
 import type { OrderedMap } from '../../core/collections/ordered-map'
+import { orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { Inbox } from './inbox'
 import type { Outbox } from './outbox'
 import type { Barred, Copied } from './rejection'
 import type { OutStream, SharedStream } from './stream'
+import { copyStream, type Draft } from './stream'
 import type { PeerKnowledge, SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { IncomingTransfer, LastTransfer, Query, Snapshot, Transfer } from './transfer'
@@ -93,26 +97,110 @@ export const sessionUnit = 2_097_152
 /** One empty list for all states. */
 export const none: readonly never[] = []
 
-/** The initial record of a peer. */
-export const unknownPeer: Peer = {
-  name: '',
-  seen: emptyContext(),
-  saved: emptyReplicaMap(),
-  heardMs: undefined,
-  role: undefined,
-  needsUpgrade: false,
-  readsNames: false,
-  isOnlySource: false,
-  out: undefined,
-  inbox: undefined,
-  helloMs: Number.NEGATIVE_INFINITY,
-  unanswered: 0,
-  announcedSaved: undefined,
-  transfer: undefined,
-  lastTransfer: undefined,
-  incoming: undefined,
-  query: undefined,
-  isLost: false,
-  ackDueMs: Number.POSITIVE_INFINITY,
-  ackLatestMs: Number.POSITIVE_INFINITY,
+/**
+ * Copies a state. Missing properties get their initial values.
+ *
+ * The copy functions list every property, because a spread takes ten times as long and has a different hidden class.
+ */
+export function copyState({
+  self = '',
+  session = 0,
+  members = none,
+  epoch = 0,
+  replica,
+  peers = orderedMap(),
+  matrix = matrixClock(0),
+  saved = emptyReplicaMap(),
+  isSending = false,
+  loggedBytes = 0,
+  outbox,
+  shared = { next: 1, flights: none, first: 1, sentMs: -Infinity },
+  barred = none,
+  copied,
+  begin,
+  isBatching = false,
+  pendingAcks = none,
+  ackTimerMs = Infinity,
+  authors = none,
+  authorsBefore = none,
+  isWarming = false,
+  tickMs = Infinity,
+  snapshot,
+}: Partial<SyncState<AnyCrdt>> & Pick<SyncState<AnyCrdt>, 'replica' | 'outbox'>): Draft<SyncState<AnyCrdt>> {
+  return {
+    self,
+    session,
+    members,
+    epoch,
+    replica,
+    peers,
+    matrix,
+    saved,
+    isSending,
+    loggedBytes,
+    outbox,
+    shared,
+    barred,
+    copied,
+    begin,
+    isBatching,
+    pendingAcks,
+    ackTimerMs,
+    authors,
+    authorsBefore,
+    isWarming,
+    tickMs,
+    snapshot,
+  }
 }
+
+/** Copies a peer and its stream. Missing properties get their initial values. */
+export function copyPeer(
+  name: string,
+  {
+    seen = emptyContext(),
+    saved = emptyReplicaMap(),
+    heardMs,
+    role,
+    needsUpgrade = false,
+    readsNames = false,
+    isOnlySource = false,
+    out,
+    inbox,
+    helloMs = -Infinity,
+    unanswered = 0,
+    announcedSaved,
+    transfer,
+    lastTransfer,
+    incoming,
+    query,
+    isLost = false,
+    ackDueMs = Infinity,
+    ackLatestMs = Infinity,
+  }: Partial<Peer>,
+): Draft<Peer> {
+  return {
+    name,
+    seen,
+    saved,
+    heardMs,
+    role,
+    needsUpgrade,
+    readsNames,
+    isOnlySource,
+    out: out && copyStream(out),
+    inbox,
+    helloMs,
+    unanswered,
+    announcedSaved,
+    transfer,
+    lastTransfer,
+    incoming,
+    query,
+    isLost,
+    ackDueMs,
+    ackLatestMs,
+  }
+}
+
+export const unknownPeer: Peer = /* @__PURE__ */ copyPeer('', {})

@@ -3,6 +3,7 @@
  * Each belongs to one session of the peer. It may be dropped at any time, and then restarts.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { Assembly, Fragments } from './fragments/fragment'
@@ -10,14 +11,14 @@ import type { PartialFragment, Sending } from './fragments/part'
 import type { RangeAsker } from './ranges/range-asker'
 import type { MessageOf, SyncSession } from './sync-message'
 
-/** A running transfer to a peer. */
+/** A running transfer to a peer's current session. The handshake of a new session drops it. */
 export type Transfer =
   /** A version is being sent in fragments. */
   | {
       readonly kind: 'fragments'
-      readonly life: SyncSession
       readonly upTo: number
-      readonly version: Delta<AnyCrdt>
+      /** The causal context of the version. */
+      readonly seen: CausalContext
       /** The cursor before each fragment made so far, and before the next one. */
       readonly starts: readonly Fragments<AnyCrdt>[]
       /** The total number of fragments, known once the last one was made. */
@@ -32,9 +33,9 @@ export type Transfer =
       readonly sending: Sending | undefined
     }
   /** A range comparison is looking for the difference. */
-  | { readonly kind: 'ranges'; readonly life: SyncSession; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
+  | { readonly kind: 'ranges'; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
   /** The comparison has found the peer's version, and the difference is being sent. */
-  | { readonly kind: 'found'; readonly life: SyncSession; readonly theirs: Delta<AnyCrdt> }
+  | { readonly kind: 'found'; readonly theirs: Delta<AnyCrdt> }
 
 /**
  * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted

@@ -16,10 +16,11 @@ export function writeName(to: BlobWriter, { operation, attempt, call }: AskName)
 
 export function readName(from: BlobReader): AskName {
   const text = readText(from)
+  let operation: AskName['operation']
   try {
-    return { operation: parseOperationId(text), attempt: from.head.uint(), call: from.head.uint() }
-  } catch (error) {
-    if (error instanceof Error && error.name === 'DecodeError') throw error
+    operation = parseOperationId(text)
+  } catch {
     return from.head.refuse('an operation id', text)
   }
+  return { operation, attempt: from.head.uint(), call: from.head.uint() }
 }

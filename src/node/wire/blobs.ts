@@ -102,6 +102,17 @@ export function opened<Whole>(
   return readBlobs(bytes.subarray(sumBytes), limits, read)
 }
 
+/** Returns undefined if `decode` throws a `DecodeError`. Other errors pass through. */
+export function tryDecode<Value>(decode: () => Value, onError?: () => void): Value | undefined {
+  try {
+    return decode()
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+    onError?.()
+    return undefined
+  }
+}
+
 export function readFlag({ head }: BlobReader): boolean {
   const flag = head.uint()
   if (flag > 1) head.refuse('0 or 1', flag)

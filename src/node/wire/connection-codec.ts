@@ -21,7 +21,8 @@ import { type Limits, sizeMaxDefault } from '../../codec/format'
 import { readVector, writeVector } from '../../codec/replica-map'
 import type { DataClass, NodeMessage } from '../node-message'
 import type { OutboxMessage } from '../outbox/messages'
-import { stateStart } from '../sync/brief'
+import { expectEnd, stateStart } from '../sync/brief'
+import { noBytes } from '../sync/item-size'
 import type { Broadcast } from '../sync/sync'
 import type { SyncMessage, SyncSession } from '../sync/sync-message'
 import type { Codecs } from './wire'
@@ -47,10 +48,8 @@ export interface LastShort {
 }
 
 export function lastShort(): LastShort {
-  return { flags: 0, body: undefined, before: undefined, bytes: nothing }
+  return { flags: 0, body: undefined, before: undefined, bytes: noBytes }
 }
-
-const nothing = /* @__PURE__ */ new Uint8Array(0)
 
 const isCausal = 1
 /** The sessions of both ends follow. */
@@ -143,7 +142,7 @@ class StatefulCodec implements ConnectionCodec {
     if (this.isShort && 'sync' in message) {
       const { to, sync } = message
       if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
-        return encodeChanges(of(this.#sent, to), to, sync, sync.to, this.last)
+        return this.changes(to, sync, sync.to)
       if (sync.kind === 'ack') return encodeAck(of(this.#sent, to), to, sync)
     }
     if (this.tables === undefined) return encodeForEarlier(message, this.codecs, this.isShort)
@@ -163,7 +162,7 @@ class StatefulCodec implements ConnectionCodec {
     if (bytes[0] !== 0) return decodeMessage(bytes, limits, this.codecs)
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
-    const to = (flags & isCausal) === 0 ? 'eventual' : 'causal'
+    const to = flags & isCausal ? 'causal' : 'eventual'
     const said = of(this.#came, to)
     if ((flags & (isCut | isBrief)) === isCut) {
       const whole = lend(bytes, 2, bytes.length, limits, [], reader => decodeCut(said, flags, bytes, reader, limits))
@@ -183,13 +182,13 @@ function encodeCut(said: Said, to: DataClass, table: Said['table'], bytes: Uint8
   if (isNew) writeTable(head, table)
   if (keeps) said.table = table
   const rest = cutIds(head, bytes, table)
-  const flags = (to === 'causal' ? isCausal : 0) | isCut | (isNew ? hasTable : 0) | (keeps ? isKept : 0)
+  const flags = classFlag(to) | isCut | (isNew ? hasTable : 0) | (keeps ? isKept : 0)
   return withFlags(flags, head.done(), rest)
 }
 
 function decodeCut(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader, limits: Limits): Uint8Array {
-  const table = (flags & hasTable) === 0 ? (said.table ?? []) : readTable(reader)
-  if ((flags & isKept) !== 0) said.table = table
+  const table = flags & hasTable ? readTable(reader) : (said.table ?? [])
+  if (flags & isKept) said.table = table
   return withIds(reader, bytes, table, limits.sizeMax ?? sizeMaxDefault)
 }
 
@@ -217,7 +216,7 @@ function encodeChanges(
   const isNamed = brief !== undefined && brief.writer !== said.writer
   const known = brief && said.brief
   const flags =
-    (of === 'causal' ? isCausal : 0) |
+    classFlag(of) |
     (isNew ? hasLives : 0) |
     (from === 0 ? isFromStart : from === before ? 0 : hasFrom) |
     (upTo === before + 1 ? 0 : hasEnd) |
@@ -240,8 +239,8 @@ function encodeChanges(
     head.uint(session)
     head.uint(to)
   }
-  if ((flags & hasFrom) !== 0) head.uint(from)
-  if ((flags & hasEnd) !== 0) head.uint(upTo)
+  if (flags & hasFrom) head.uint(from)
+  if (flags & hasEnd) head.uint(upTo)
   if (isNamed) head.value(brief.writer)
   const shared = known === undefined ? 0 : sharedBytes(body, known)
   if (known !== undefined) head.uint(shared)
@@ -251,6 +250,8 @@ function encodeChanges(
   last.bytes = withFlags(flags, head.done(), shared === 0 ? body : withoutShared(body, shared))
   return last.bytes
 }
+
+const classFlag = (of: DataClass): number => (of === 'causal' ? isCausal : 0)
 
 const remembered = (brief: Uint8Array): Uint8Array | undefined => (brief.length > briefBytesMax ? undefined : brief)
 
@@ -273,7 +274,7 @@ function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
 }
 
 /** Restores the bytes that a brief change shares with the previous one. Returns undefined if that has fewer. */
-function withShared(left: Uint8Array, shared: number, before: Uint8Array = nothing): Uint8Array | undefined {
+function withShared(left: Uint8Array, shared: number, before: Uint8Array = noBytes): Uint8Array | undefined {
   const start = stateStart(left)
   const startBefore = stateStart(before)
   if (shared > before.length - startBefore) return undefined
@@ -297,7 +298,7 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
   const isSaved = countReplicas(saved) > 0
   const head = byteWriter()
   head.uint(0)
-  head.uint((of === 'causal' ? isCausal : 0) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0))
+  head.uint(classFlag(of) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0))
   if (isNew) {
     head.uint(by)
     head.uint(session)
@@ -311,33 +312,33 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
 }
 
 function readLives(said: Said, flags: number, reader: ByteReader): void {
-  if ((flags & hasLives) !== 0) isOther(said, reader.uint(), reader.uint())
+  if (flags & hasLives) isOther(said, reader.uint(), reader.uint())
   else if (said.own === 0) reader.refuse('the sessions of both ends', flags)
 }
 
 function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
   readLives(said, flags, reader)
   const { own: session, other: to, upTo: before } = said
-  const from = (flags & isFromStart) !== 0 ? 0 : (flags & hasFrom) !== 0 ? reader.uint() : before
-  const upTo = (flags & hasEnd) !== 0 ? reader.uint() : before + 1
+  const from = flags & isFromStart ? 0 : flags & hasFrom ? reader.uint() : before
+  const upTo = flags & hasEnd ? reader.uint() : before + 1
   if (upTo < from) reader.refuse(`a position from ${from} on`, upTo)
   said.upTo = upTo
   said.table = undefined
   const left = (): Uint8Array => partOfBytes(bytes, reader.offset())
   if ((flags & isBrief) === 0) return { kind: 'changes', session, to, from, upTo, bytes: left(), isPatient: true }
-  if ((flags & hasWriter) !== 0) {
+  if (flags & hasWriter) {
     const id = reader.value()
     said.writer = typeof id === 'string' && isReplicaId(id) ? id : reader.refuse('a replica id', id)
   }
   const writer = said.writer ?? reader.refuse('a writer', undefined)
-  const shared = (flags & isAck) === 0 ? 0 : reader.uint()
+  const shared = flags & isAck ? reader.uint() : 0
   const whole =
     shared === 0
       ? left()
       : (withShared(left(), shared, said.brief) ?? reader.refuse('a prefix of the previous change', shared))
   said.brief = remembered(whole)
   const brief = { writer, bytes: whole }
-  return { kind: 'changes', session, to, from, upTo, bytes: nothing, brief, isPatient: true }
+  return { kind: 'changes', session, to, from, upTo, bytes: noBytes, brief, isPatient: true }
 }
 
 function decodeAck(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
@@ -347,6 +348,6 @@ function decodeAck(said: Said, flags: number, bytes: Uint8Array, reader: ByteRea
   const isSaved = (flags & hasSaved) !== 0
   const epoch = isSaved ? reader.uint() : 0
   const saved = isSaved ? readVector(reader) : emptyReplicaMap<number>()
-  if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
+  expectEnd(reader, bytes)
   return { kind: 'ack', session, by, upTo, saved, epoch }
 }

@@ -2,14 +2,13 @@
  * The members as bytes, in messages and on disk.
  */
 
-import { DecodeError } from '../../codec/decode-error'
 import { note, votingWith } from '../effects'
 import type { Members } from '../members'
 import { membersOf, membersRecord, nobody } from '../members'
 import type { NodeStart } from '../node-event'
 import type { StepContext } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'
-import { checked, opened, readFlag, readText, writeText } from './blobs'
+import { checked, opened, readFlag, readText, tryDecode, writeText } from './blobs'
 
 const namesMax = 1024
 const membersMark = 0x53a2
@@ -46,14 +45,10 @@ export function decodeMembers(bytes: Uint8Array): Members {
 
 /** Decodes a record. Returns undefined and reports the record if it is damaged. */
 export function unlessDamaged<Whole>(context: StepContext, record: string, decode: () => Whole): Whole | undefined {
-  try {
-    return decode()
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error
+  return tryDecode(decode, () => {
     context.damaged = [...context.damaged, record]
     note(context, 'strong record damaged')
-    return undefined
-  }
+  })
 }
 
 /** Reads the members at a start. A damaged record leaves the node without members, until a peer names them. */

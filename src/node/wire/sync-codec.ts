@@ -28,7 +28,9 @@ const text: Format<string> = { write: writeText, read: readText }
 const head = /* @__PURE__ */ optional(bytes)
 /** A session or a time is never 0. */
 const positive = /* @__PURE__ */ orNone(number, 0)
-const query = { session: number, to: number, begun: number, round: number }
+const addressed = { session: number, to: number }
+const progress = { session: number, by: number, upTo: number }
+const query = { ...addressed, begun: number, round: number }
 
 const formats: { readonly [Kind in PlainMessage['kind']]: Format<Omit<MessageOf<Kind>, 'kind'>> } = {
   hello: {
@@ -55,9 +57,9 @@ const formats: { readonly [Kind in PlainMessage['kind']]: Format<Omit<MessageOf<
       return { session, to, from, upTo: head.after(from), bytes: blob() }
     },
   },
-  ack: recordOf({ session: number, by: number, upTo: number, saved: vector, epoch: number }),
-  fragment: recordOf({ session: number, to: number, upTo: number, number, isLast: flag, head, bytes }),
-  had: recordOf({ session: number, by: number, upTo: number, count: number }),
+  ack: recordOf({ ...progress, saved: vector, epoch: number }),
+  fragment: recordOf({ ...addressed, upTo: number, number, isLast: flag, head, bytes }),
+  had: recordOf({ ...progress, count: number }),
   ask: recordOf({ ...query, bytes }),
   answer: recordOf({ ...query, head, bytes }),
 }
@@ -105,16 +107,8 @@ type PartMessage = Extract<SyncMessage, { kind: 'part' | 'had part' }>
 
 /** Two flags in one number. */
 const flags = /* @__PURE__ */ oneOf([0, 1, 2, 3])
-const hadPart = /* @__PURE__ */ recordOf({ session: number, by: number, upTo: number, number, had: number })
-const part = /* @__PURE__ */ recordOf({
-  session: number,
-  to: number,
-  upTo: number,
-  number,
-  flags,
-  from: number,
-  size: number,
-})
+const hadPart = /* @__PURE__ */ recordOf({ ...progress, number, had: number })
+const part = /* @__PURE__ */ recordOf({ ...addressed, upTo: number, number, flags, from: number, size: number })
 
 /** Writes the class of data, which of the two messages it is, and the message. */
 export function writePart(to: BlobWriter, isCausal: boolean, message: PartMessage): void {

@@ -5,13 +5,12 @@
  * Frames, checksums and authorization belong to `store/`.
  */
 
-import { DecodeError } from '../../codec/decode-error'
 import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import type { ClassMessage, MembersMessage, NodeMessage } from '../node-message'
 import type { MessageCodec } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'
-import { readBlobs, readText, withBlobs, writeText } from './blobs'
+import { readBlobs, readText, tryDecode, withBlobs, writeText } from './blobs'
 import { oneOf } from './formats'
 import { readMembers, writeMembers } from './members-codec'
 import { readPart, readSync, rejected, writePart, writeSync } from './sync-codec'
@@ -94,8 +93,7 @@ function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCo
 export function encodeForEarlier(message: NodeMessage, codecs: Codecs, isLate: boolean): Uint8Array {
   // Release 4cafbd4 does not know parts, so the whole fragment replaces the first part.
   if (!isLate && 'sync' in message && message.sync.kind === 'part' && message.sync.whole !== undefined) {
-    const { session, to, upTo, number, isLast, head, whole: bytes } = message.sync
-    const sync = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes } as const
+    const sync = { ...message.sync, kind: 'fragment', bytes: message.sync.whole } as const
     return encodeMessage({ to: message.to, sync }, codecs)
   }
   const adapt = codecs(message.to)?.forEarlier
@@ -133,13 +131,8 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
  * Returns an empty name for anything but the name of a part without a number. Strong data has further messages by name.
  */
 function readPartName(from: BlobReader): string {
-  try {
-    const name = readText(from)
-    return name !== 'strong' && numberedNames.includes(name) ? '' : name
-  } catch (error) {
-    if (error instanceof DecodeError) return ''
-    throw error
-  }
+  const name = tryDecode(() => readText(from)) ?? ''
+  return name !== 'strong' && numberedNames.includes(name) ? '' : name
 }
 
 function writeNumber({ head }: BlobWriter, number: number): void {

@@ -15,6 +15,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, makeReplica } from '../../replica/replica'
 import type { Seeding } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
+import { memoIfObject } from '../../views/view'
 import { hashOf, type PlacedSeed, seedOf } from './seed'
 
 const seedsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly PlacedSeed[] =>
@@ -30,11 +31,10 @@ function filled(type: AnyCrdt, state: unknown): unknown {
 }
 
 /** Views are cached by state, so a state must always be filled to the same object. */
-const fillerOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => memoByIdentity(state => filled(type, state)))
+const fillerOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) => memoIfObject(state => filled(type, state)))
 
 function shown(type: AnyCrdt, state: unknown): unknown {
-  if (!seedsOf(type).some(seed => seed.isUntouched(state))) return state
-  return typeof state === 'object' && state !== null ? fillerOf(type)(state) : filled(type, state)
+  return seedsOf(type).some(seed => seed.isUntouched(state)) ? fillerOf(type)(state) : state
 }
 
 /** A version that has the real seed does not change when it is joined into that seed. */

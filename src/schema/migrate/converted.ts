@@ -9,7 +9,8 @@ import { isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { type AnyCrdt, type Contribution, type Scope, shownType } from '../../types/contract'
 import { layoutOf, outlineOf } from '../../types/layout'
-import { copyInstead, impossible, lensType, memoByState, messageOf, orElse, storedType } from './lens'
+import { memoIfObject } from '../../views/view'
+import { copyInstead, impossible, lensType, messageOf, orElse, storedType } from './lens'
 import { assign, scratchScope } from './scratch'
 import type { Conversion } from './steps'
 
@@ -30,7 +31,7 @@ export function mappedType(old: AnyCrdt, conversion: AnyConversion): AnyCrdt {
   }
   const isPresence = shape.tag === 'presence'
   const initial = isPresence ? undefined : orElse(() => to(old.view(old.bottom)), undefined)
-  const view = memoByState(state =>
+  const view = memoIfObject(state =>
     isPresence ? mapSlots(old.view(state), to) : orElse(() => to(old.view(state)), initial),
   )
   const edit = (scope: Scope<unknown>) => ({
@@ -106,7 +107,7 @@ export function retypedType(old: AnyCrdt, shape: AnyCrdt, conversion: AnyConvers
   return lensType(
     { stored: storedType(old), shape: shownType(shape) },
     {
-      view: memoByState(state => orElse(() => to(old.view(state)), initial)),
+      view: memoIfObject(state => orElse(() => to(old.view(state)), initial)),
       edit(scope) {
         const [copy, around] = mirror(scope)
         return intercepted(shape.edit(copy), around)

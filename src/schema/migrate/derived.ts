@@ -7,7 +7,8 @@ import { checkValue } from '../../codec/check-value'
 import { valuesEqual } from '../../codec/value'
 import { type AnyCrdt, emitClear } from '../../types/contract'
 import { refuse, storedValue } from '../../types/plain'
-import { impossible, lensType, memoByState, orElse, withSurface } from './lens'
+import { memoIfObject } from '../../views/view'
+import { impossible, lensType, orElse, withSurface } from './lens'
 import type { Slot, TypedState } from './record'
 
 /** Returns the parts of a slot whose default is `initial` of its sources. */
@@ -79,7 +80,7 @@ interface Memo {
 
 /** Keeps a default the same reference until one of its sources changes. */
 function memoByStates(make: (parts: readonly TypedState[]) => AnyCrdt): typeof make {
-  const newMemo = (): Memo => ({ next: memoByState(newMemo) })
+  const newMemo = (): Memo => ({ next: memoIfObject(newMemo) })
   const root = newMemo()
   return parts => {
     const memo = parts.reduce((memo, [type, state]) => memo.next(type).next(state), root)

@@ -31,12 +31,6 @@ export const storedType: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIden
   return withSurface({ ...type, children }, { view: plain.view, edit: plain.edit, facetsFrom: find => find(plain) })
 })
 
-/** `memoByIdentity` for states. Those of custom types may be primitives. */
-export function memoByState<Result>(compute: (state: unknown) => Result): (state: unknown) => Result {
-  const memoized = memoByIdentity<object, Result>(compute)
-  return state => (typeof state === 'object' && state !== null ? memoized(state) : compute(state))
-}
-
 /** Returns `fallback` if `compute` throws. A view must not throw, whatever a peer has written. */
 export function orElse<T>(compute: () => T, fallback: T): T {
   try {

@@ -5,7 +5,7 @@
  */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../../clocks/causal-context'
-import { quickWriter } from '../../../codec/byte-writer'
+import { type ByteWriter, quickWriter } from '../../../codec/byte-writer'
 import { DecodeError } from '../../../codec/decode-error'
 import { seal, unseal } from '../../../codec/envelope'
 import type { Limits } from '../../../codec/format'
@@ -13,7 +13,7 @@ import { heapSize } from '../../../core/base/heap-size'
 import type { AnyChamp } from '../../../core/collections/champ'
 import { champSlice } from '../../../core/collections/champ-part'
 import { decode, encode } from '../../../replica/encode'
-import { type Delta, makeDelta } from '../../../replica/replica'
+import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
@@ -50,8 +50,8 @@ export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Frag
 }
 
 /** Encodes a version's causal context, without its state. */
-export function encodeHead<T extends AnyCrdt>(type: T, { names, seen, ahead, chains, stamp }: Delta<T>): Uint8Array {
-  return encode(type, makeDelta<T>(names, seen, ahead, chains, stamp, type.bottom as State<T>))
+export function encodeHead<T extends AnyCrdt>(type: T, version: Delta<T>): Uint8Array {
+  return encode(type, deltaOf<T>({ ...version, state: type.bottom as State<T> }))
 }
 
 /** Returns the next fragment, and the cursor after it unless it was the last. O(fragment). */
@@ -59,32 +59,27 @@ export function nextFragment<T extends AnyCrdt>(
   fragments: Fragments<T>,
 ): readonly [bytes: Uint8Array, rest: Fragments<T> | undefined] {
   const { type, entries } = fragments
-  const { part, ...next } = cut(fragments)
+  const [part, rest] = cut(fragments)
+  const resized = (cursor: Fragments<T>, count: number) => ({ ...cursor, entries: Math.max(1, Math.floor(count)) })
   // Shrink a far too large part without encoding it. A character takes two bytes of memory, and an entry more.
   const size = entries === 1 ? 0 : heapSize(part)
-  if (size > 16 * bytesMax)
-    return nextFragment({ ...fragments, entries: Math.max(1, Math.floor((4 * entries * bytesMax) / size)) })
+  if (size > 16 * bytesMax) return nextFragment(resized(fragments, (4 * entries * bytesMax) / size))
   const bytes = encodeState(type, part)
-  if (bytes.length > bytesMax && entries > 1) {
-    const fewer = Math.max(1, Math.floor((entries * bytesMax) / (2 * bytes.length)))
-    return nextFragment({ ...fragments, entries: Math.min(fewer, entries - 1) })
-  }
-  const fitting = Math.floor((entries * bytesMax) / (2 * bytes.length))
-  const more = Math.max(1, Math.min(entriesMax, 2 * entries, fitting))
-  return [
-    bytes,
-    next.place < placesOf(type, fragments.version.state).length ? { ...fragments, ...next, entries: more } : undefined,
-  ]
+  // Aim at half the limit, so that most fragments are encoded only once.
+  const fitting = (entries * bytesMax) / (2 * bytes.length)
+  if (bytes.length > bytesMax && entries > 1) return nextFragment(resized(fragments, fitting))
+  return [bytes, rest && resized(rest, Math.min(entriesMax, 2 * entries, fitting))]
 }
 
 /**
  * Returns a state with only the next entries, and the position after them. An unsplittable field counts as one entry.
  */
-function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'place' | 'entry' | 'within'> & Cut {
+function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, rest: Fragments<T> | undefined] {
+  const { type, version } = cursor
+  const places = placesOf(type, version.state)
   let part: unknown = type.bottom
-  let left = at.entries
-  let { place, entry, within } = at
-  for (const places = placesOf(type, version.state); place < places.length && left > 0; ) {
+  let { place, entry, within, entries: left } = cursor
+  while (place < places.length && left > 0) {
     const here = places[place] as (typeof places)[number]
     const { type: of, get } = here
     const whole = get(version.state)
@@ -112,11 +107,21 @@ function cut({ type, version, ...at }: Fragments<AnyCrdt>): Pick<typeof at, 'pla
     place++
     entry = 0
   }
-  return { part, place, entry, within }
+  return [part, place < places.length ? { ...cursor, place, entry, within } : undefined]
 }
 
-interface Cut {
-  readonly part: unknown
+/** Wraps the written bytes in an envelope with the type's fingerprint and a checksum. */
+export function sealFor(type: AnyCrdt, writer: ByteWriter): Uint8Array {
+  return seal(writer.done(), fingerprintOf(type), writer.version())
+}
+
+export function unsealFor<Body>(
+  type: AnyCrdt,
+  bytes: Uint8Array,
+  limits: Limits,
+  read: Parameters<typeof unseal<Body>>[4],
+): Body {
+  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, read)
 }
 
 /** Encodes a state without its causal context, which the head carries. */
@@ -124,7 +129,7 @@ export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
   const writer = quickWriter()
   type.write(writer, state)
   if (writer.needsForm) return encodeState(namedForm(type), state)
-  return seal(writer.done(), fingerprintOf(type), writer.version())
+  return sealFor(type, writer)
 }
 
 /**
@@ -137,7 +142,7 @@ export function decodeState<T extends AnyCrdt>(
   seen: CausalContext,
   limits: Limits = {},
 ): readonly [state: State<T>, ahead: CausalContext] {
-  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
+  return unsealFor(type, bytes, limits, reader => {
     reader.expect(seen, false)
     return [type.read(reader) as State<T>, reader.ahead()]
   })
@@ -148,15 +153,15 @@ export interface Assembly<T extends AnyCrdt> {
   readonly type: T
   /** The full causal context, with the state received so far. */
   readonly version: Delta<T>
-  /** True at the number of each received fragment. */
-  readonly have: readonly boolean[]
+  /** The numbers of the received fragments. */
+  readonly have: ReadonlySet<number>
   /** The total number of fragments, known once the last one has arrived. */
   readonly count: number | undefined
 }
 
 /** Starts an assembly from its head. Throws like `decode`. */
 export function assemblyOf<T extends AnyCrdt>(type: T, head: Uint8Array, limits: Limits = {}): Assembly<T> {
-  return { type, version: decode(type, head, limits), have: [], count: undefined }
+  return { type, version: decode(type, head, limits), have: new Set(), count: undefined }
 }
 
 /**
@@ -171,28 +176,27 @@ export function withFragment<T extends AnyCrdt>(
   bytes: Uint8Array,
   limits: Limits = {},
 ): Assembly<T> {
-  if (assembly.have[number] === true) return assembly
+  if (assembly.have.has(number)) return assembly
   if (!(number < fragmentsMax)) throw new DecodeError('limit', 0, `at most ${fragmentsMax} fragments`, number)
   const { type, version } = assembly
-  const { names, seen, chains, stamp } = version
+  const { seen } = version
   const [part, ahead] = decodeState(type, bytes, seen, limits)
   // Fragments hold different keys. With empty contexts, the join is a union that removes nothing.
   const state = type.join(version.state, part, emptyContext(), emptyContext(), null) as State<T>
   const removed = subtractContexts(joinContexts(version.ahead, ahead), seen)
-  const have = Array.from({ length: Math.max(number + 1, assembly.have.length) }, (_, i) => assembly.have[i] === true)
-  have[number] = true
   return {
     type,
-    version: makeDelta<T>(names, seen, removed, chains, stamp, state),
-    have,
+    version: deltaOf<T>({ ...version, ahead: removed, state }),
+    have: new Set(assembly.have).add(number),
     count: isLast ? number + 1 : assembly.count,
   }
 }
 
 /** Returns the number of fragments before the first missing one. */
 export function fragmentsHad({ have }: Assembly<AnyCrdt>): number {
-  const gap = have.indexOf(false)
-  return gap < 0 ? have.length : gap
+  let count = 0
+  while (have.has(count)) count++
+  return count
 }
 
 /** Returns the version once all fragments have arrived. */

@@ -74,7 +74,7 @@ function assemble(step: Step, known: IncomingTransfer | undefined, message: Frag
 /** Sends the next fragments or parts. */
 function receiveProgress(step: Step, name: string, message: MessageOf<'had' | 'had part'>): void {
   const transfer = streamOf(step, name, message) && step.state.peers.get(name)?.transfer
-  if (transfer?.kind !== 'fragments' || transfer.life !== message.by || transfer.upTo !== message.upTo) return
+  if (transfer?.kind !== 'fragments' || transfer.upTo !== message.upTo) return
   const peer = activePeer(step, name) as Receiver
   if (message.kind === 'had') moreFragments(step, peer, transfer, message.count)
   else moreParts(step, peer, transfer, message)

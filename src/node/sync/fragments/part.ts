@@ -4,8 +4,10 @@
  * The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
  * rest follow when the peer reports progress. Parts are used on reliable connections only.
  */
+
 import { DecodeError } from '../../../codec/decode-error'
 import { type MemoryLimits, sizeMaxDefault } from '../../../codec/format'
+import { noBytes } from '../item-size'
 import type { MessageOf } from '../sync-message'
 
 export type Fragment = MessageOf<'fragment'>
@@ -63,8 +65,6 @@ export interface PartialFragment {
   readonly bytes: Uint8Array
 }
 
-const nothing = /* @__PURE__ */ new Uint8Array(0)
-
 /**
  * Appends a part, or ignores it if it is out of order. Allocates at most twice the bytes received.
  *
@@ -75,7 +75,7 @@ export function withPart(known: PartialFragment | undefined, part: Part, limits:
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
   if (size > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, size)
   limits.memory?.take(size)
-  const before = known?.number === number && known.size === size ? known : { number, size, had: 0, bytes: nothing }
+  const before = known?.number === number && known.size === size ? known : { number, size, had: 0, bytes: noBytes }
   const had = from + bytes.length
   if (from !== before.had || bytes.length === 0 || had > size) return before
   let room = before.bytes

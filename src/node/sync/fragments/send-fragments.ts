@@ -1,6 +1,7 @@
 /**
  * Sends a large state or delta in fragments, a few per step, so that no step takes long.
  */
+
 import { memoByIdentity } from '../../../core/base/memo'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, emptyDelta } from '../../../replica/replica'
@@ -8,7 +9,7 @@ import type { AnyCrdt } from '../../../types/contract'
 import type { Receiver, Step } from '../extensions'
 import { outboxEnd } from '../outbox'
 import { note, send } from '../step'
-import { addFlight, restartWait } from '../stream'
+import { addFlight, type Draft, flightOf, restartWait } from '../stream'
 import type { MessageOf } from '../sync-message'
 import type { FragmentTransfer, Lacking } from '../transfer'
 import { encodeHead, type Fragments, fragmentsOf, nextFragment } from './fragment'
@@ -22,7 +23,7 @@ const stepMax = 2
 const sharedMax = 256
 
 const sharedHead = /* @__PURE__ */ memoByIdentity(({ type, version }: Fragments<AnyCrdt>) => encodeHead(type, version))
-const sharedFragment = /* @__PURE__ */ memoByIdentity((start: Fragments<AnyCrdt>) => nextFragment(start))
+const sharedFragment = /* @__PURE__ */ memoByIdentity(nextFragment<AnyCrdt>)
 
 /** Splits a delta without the tombstones of its own dots. The causal context in the head implies them. */
 const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
@@ -41,15 +42,13 @@ export function beginFragments(
   },
 ): void {
   const { type, isReliable } = step.options
-  const {
-    lastTransfer: last,
-    out: { life },
-  } = peer
+  const last = peer.lastTransfer
+  const { life } = peer.out
   const fragments = last?.life === life && last.upTo === upTo ? last.fragments : sharedFragments(type)(delta)
-  const { version } = fragments
+  const { seen } = fragments.version
   peer.lastTransfer = { life, upTo, fragments }
   note(step, 'state in fragments')
-  const transfer = { kind: 'fragments', life, upTo, version, starts: [fragments], count: undefined, isChange } as const
+  const transfer = { kind: 'fragments', upTo, seen, starts: [fragments], count: undefined, isChange } as const
   sendFragments(step, peer, { ...transfer, ...atStart }, isReliable ? stepMax : 1)
 }
 
@@ -87,19 +86,16 @@ export function moreParts(
 
 /** Resends the first unacknowledged fragment. */
 export function resendFragment(step: Step, peer: Receiver, transfer: FragmentTransfer): void {
-  const from = transfer.count === undefined ? transfer.had : Math.min(transfer.had, transfer.count - 1)
+  const from = Math.min(transfer.had, (transfer.count ?? Infinity) - 1)
   sendFragments(step, peer, { ...transfer, sent: from, again: from, sending: undefined }, 1)
 }
 
-function sendFragments(step: Step, peer: Receiver, from: FragmentTransfer, most: number): void {
+/** Sends up to `most` fragments. Updates `transfer` in place, so it must be a fresh copy. */
+function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTransfer>, most: number): void {
   const { windowBytes, messageBytes, isReliable } = step.options
-  const {
-    life: to,
-    upTo,
-    version: { seen },
-  } = from
-  const end = Math.min(from.sent + most, from.had + (isReliable ? inFlightReliableMax : inFlightMax))
-  let transfer = from
+  const { upTo, seen } = transfer
+  const to = peer.out.life
+  const end = Math.min(transfer.sent + most, transfer.had + (isReliable ? inFlightReliableMax : inFlightMax))
   while (transfer.sent < Math.min(end, transfer.count ?? end) && transfer.sending === undefined) {
     const { starts, sent: number } = transfer
     const start = starts[number] as (typeof starts)[number]
@@ -109,16 +105,13 @@ function sendFragments(step: Step, peer: Receiver, from: FragmentTransfer, most:
     const fragment = { kind: 'fragment', session: step.state.session, to, upTo, number, isLast, head, bytes } as const
     const [message = fragment, sending] = (isReliable && partsOf(fragment, messageBytes)) || []
     send(step, peer.name, message)
-    transfer = {
-      ...transfer,
-      sent: number + 1,
-      starts: isLast || starts.length > number + 1 ? starts : [...starts, rest],
-      count: isLast ? number + 1 : transfer.count,
-      sending,
-    }
+    transfer.sent++
+    transfer.sending = sending
+    if (isLast) transfer.count = number + 1
+    else if (starts.length === number + 1) transfer.starts = [...starts, rest]
   }
   peer.transfer = transfer
   // The transfer counts as one message in flight. A snapshot fills the window, because later changes depend on it.
   if (peer.out.flights.length === 0)
-    addFlight(peer.out, { upTo, bytes: from.isChange ? 0 : windowBytes, seen, after: seen }, step.nowMs)
+    addFlight(peer.out, flightOf(upTo, transfer.isChange ? 0 : windowBytes, seen), step.nowMs)
 }

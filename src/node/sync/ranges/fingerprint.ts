@@ -7,6 +7,7 @@
  * compare only with trusted peers.
  */
 
+import type { Writer } from '../../../codec/format'
 import { hashWriter } from '../../../codec/hash-writer'
 import { memoByIdentity } from '../../../core/base/memo'
 import { type AnyChamp, champNode, childAt, dataLength } from '../../../core/collections/champ'
@@ -14,7 +15,7 @@ import type { Scalar } from '../../../core/collections/key'
 import type { AnyCrdt } from '../../../types/contract'
 import { layoutOf } from '../../../types/layout'
 import { namedForm } from '../../../types/named-fields'
-import { placeId, placesOf } from '../leaf-fields'
+import { nonEmptyLeaves, placeId, placesOf } from '../leaf-fields'
 
 /** 64 bits as two halves. */
 export interface Fingerprint {
@@ -24,6 +25,11 @@ export interface Fingerprint {
 
 export function samePrint(a: Fingerprint, b: Fingerprint | undefined): boolean {
   return a.low === b?.low && a.high === b.high
+}
+
+export function writePrint(writer: Writer, { low, high }: Fingerprint): void {
+  writer.uint(low)
+  writer.uint(high)
 }
 
 /** The fingerprints of one type's states. */
@@ -53,7 +59,7 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
     type.write(writer, state)
     return writer.lanes()
   }
-  const remembered = memoByIdentity(hashed as (state: object) => Fingerprint)
+  const remembered = memoByIdentity<object, Fingerprint>(hashed)
   const whole = (state: unknown): Fingerprint =>
     typeof state === 'object' && state !== null ? remembered(state) : hashed(state)
   // Hashed as a map of one entry, so that its position in the trie does not matter.
@@ -68,12 +74,9 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
     writer.uint(of.dataMap >>> 0)
     writer.uint(of.nodeMap >>> 0)
     const data = dataLength(of)
-    const add = ({ low, high }: Fingerprint): void => {
-      writer.uint(low)
-      writer.uint(high)
-    }
-    for (let i = 0; i < data; i += 2) add(entry(of.slots[i] as Scalar, of.slots[i + 1]))
-    for (let i = data; i < of.slots.length; i++) add(node(of.slots[i] as AnyChamp))
+
+    for (let i = 0; i < data; i += 2) writePrint(writer, entry(of.slots[i] as Scalar, of.slots[i + 1]))
+    for (let i = data; i < of.slots.length; i++) writePrint(writer, node(of.slots[i] as AnyChamp))
     const made = writer.lanes()
     known.set(of, made)
     return made
@@ -93,16 +96,13 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
 /** Returns the fingerprint of a whole state. */
 export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerprint {
   const writer = hashWriter(3)
-  const places = [...placesOf(type, state)]
+  const places = nonEmptyLeaves(type, state)
   if (isNamed) places.sort((a, b) => (placeId(a) < placeId(b) ? -1 : 1))
   for (const { names, type: of, get } of places) {
     const part = get(state)
-    if (part === of.bottom) continue
     for (const name of names) writer.value(name)
     const prints = fingerprinterOf(formOf(of, isNamed))
-    const { low, high } = of.isKeyed === true ? prints.node(part as AnyChamp) : prints.whole(part)
-    writer.uint(low)
-    writer.uint(high)
+    writePrint(writer, of.isKeyed ? prints.node(part as AnyChamp) : prints.whole(part))
   }
   return writer.lanes()
 }
@@ -114,8 +114,7 @@ export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerp
 export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number, isNamed = false): boolean {
   let left = entries
   for (const { type: of, get } of placesOf(type, state)) {
-    if (of.isKeyed !== true) continue
-    left = fingerprinterOf(formOf(of, isNamed)).warm(get(state) as AnyChamp, left)
+    if (of.isKeyed) left = fingerprinterOf(formOf(of, isNamed)).warm(get(state) as AnyChamp, left)
     if (left === 0) return false
   }
   return true
@@ -138,17 +137,20 @@ export function childrenOf(prints: Fingerprinter, node: AnyChamp, level: number)
   return { kind: 'children', bits, prints: held }
 }
 
-/** Visits each subrange that either replica has, with the local node and the peer's fingerprint. */
-export function eachChild(
+/** Visits each subrange in which the two replicas differ, with the local node and the peer's fingerprint. */
+export function eachDifferentChild(
+  prints: Fingerprinter,
   node: AnyChamp,
-  level: number,
-  theirs: Pick<Children, 'bits' | 'prints'>,
-  visit: (digit: number, child: AnyChamp, theirs: Fingerprint | undefined) => void,
+  prefix: readonly number[],
+  theirs: Children,
+  visit: (prefix: readonly number[], child: AnyChamp, theirs: Fingerprint | undefined) => void,
 ): void {
   let at = 0
   for (let digit = 0; digit < 32; digit++) {
     const bit = 1 << digit
     const print = theirs.bits & bit ? theirs.prints[at++] : undefined
-    if (print !== undefined || (node.dataMap | node.nodeMap) & bit) visit(digit, childAt(node, bit, level), print)
+    const child = childAt(node, bit, prefix.length)
+    const isSame = child.size === 0 ? print === undefined : samePrint(prints.node(child), print)
+    if (!isSame) visit([...prefix, digit], child, print)
   }
 }

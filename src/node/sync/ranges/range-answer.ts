@@ -7,15 +7,14 @@
 import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champEntries, champOf } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
-import type { Scalar } from '../../../core/collections/key'
 import type { Delta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
-import { type Place, placeId, placesOf } from '../leaf-fields'
+import { nonEmptyLeaves, placeId } from '../leaf-fields'
 import {
-  type Children,
   childrenOf,
-  eachChild,
+  eachDifferentChild,
   type Fingerprint,
+  type Fingerprinter,
   fingerprinterOf,
   formOf,
   listMax,
@@ -23,12 +22,12 @@ import {
   samePrint,
 } from './fingerprint'
 import {
+  type AnsweredRange,
   type AnswerWriter,
   type AskedRange,
   answerWriter,
   decodeAsk,
   type Listed,
-  type Prefix,
   type UnknownRange,
 } from './range-codec'
 
@@ -72,48 +71,36 @@ function addUnasked(
   answer: AnswerWriter,
 ): void {
   const asked = new Set(ranges.map(({ place }) => place && placeId(place)))
-  for (const place of placesOf(type, state))
-    if (place.get(state) !== place.type.bottom && !asked.has(placeId(place)))
-      answer.add({ place, prefix: [], holds: { kind: 'want' } })
+  for (const place of nonEmptyLeaves(type, state))
+    if (!asked.has(placeId(place))) answer.add({ place, prefix: [], holds: { kind: 'want' } })
 }
 
 function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answer: AnswerWriter): void {
   const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
-  if (place.type.isKeyed !== true) {
-    const mine = state === place.type.bottom ? [] : [prints.whole(state)]
-    const isSame = mine.length === holds.prints.length && mine.every((print, i) => samePrint(print, holds.prints[i]))
-    if (!isSame) answer.add({ place, prefix, holds: { kind: 'all', state } })
+  const add = (content: AnsweredRange['holds'], at = prefix): void => answer.add({ place, prefix: at, holds: content })
+  if (!place.type.isKeyed) {
+    const { length, 0: theirs } = holds.prints
+    const isSame = state === place.type.bottom ? length === 0 : length === 1 && samePrint(prints.whole(state), theirs)
+    if (!isSame) add({ kind: 'all', state })
     return
   }
   const node = champUnder(state as AnyChamp, prefix)
-  if (holds.kind === 'children') answerChildren(place, prefix, holds, node, answer)
+  if (holds.kind === 'children')
+    eachDifferentChild(prints, node, prefix, holds, (under, child) => {
+      if (child.size <= tellMax) add({ kind: 'all', state: champOf(champEntries(child)) }, under)
+      else add(child.size <= listMax ? { kind: 'want' } : childrenOf(prints, child, under.length), under)
+    })
   // This replica has far more entries than the peer listed, so narrow down by subranges.
-  else if (node.size > 2 * listMax) answer.add({ place, prefix, holds: childrenOf(prints, node, prefix.length) })
-  else answerList(place, prefix, holds, node, answer)
+  else if (node.size > 2 * listMax) add(childrenOf(prints, node, prefix.length))
+  else {
+    const changes = compareEntries(prints, node, holds)
+    if (changes.lacks.length + changes.state.size > 0) add(changes)
+  }
 }
 
-function answerChildren(place: Place, prefix: Prefix, holds: Children, node: AnyChamp, answer: AnswerWriter): void {
-  const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
-  eachChild(node, prefix.length, holds, (digit, child, theirs) => {
-    if (child.size === 0 ? theirs === undefined : samePrint(prints.node(child), theirs)) return
-    const under = [...prefix, digit]
-    if (child.size <= tellMax) answer.add({ place, prefix: under, holds: { kind: 'all', state: mapOf(child) } })
-    else if (child.size <= listMax) answer.add({ place, prefix: under, holds: { kind: 'want' } })
-    else answer.add({ place, prefix: under, holds: childrenOf(prints, child, under.length) })
-  })
-}
-
-function answerList(place: Place, prefix: Prefix, { prints }: Listed, node: AnyChamp, answer: AnswerWriter): void {
-  const { entry } = fingerprinterOf(formOf(place.type, answer.isNamed))
+function compareEntries({ entry }: Fingerprinter, node: AnyChamp, { prints }: Listed) {
   const nameOf = ({ low, high }: Fingerprint): string => `${low} ${high}`
   const lacks = new Map(prints.map((print, i) => [nameOf(print), i]))
-  const more: [Scalar, unknown][] = []
-  for (const [key, value] of champEntries(node)) if (!lacks.delete(nameOf(entry(key, value)))) more.push([key, value])
-  if (lacks.size === 0 && more.length === 0) return
-  answer.add({ place, prefix, holds: { kind: 'changes', lacks: [...lacks.values()], state: champOf(more) } })
-}
-
-/** Rebuilds an inner trie node as a map of its own. */
-function mapOf(node: AnyChamp): AnyChamp {
-  return champOf(champEntries(node))
+  const extra = [...champEntries(node)].filter(([key, value]) => !lacks.delete(nameOf(entry(key, value))))
+  return { kind: 'changes', lacks: [...lacks.values()], state: champOf(extra) } as const
 }

@@ -11,7 +11,7 @@
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import type { Limits } from '../../../codec/format'
-import { type AnyChamp, champEach, champEntries, champUpdate } from '../../../core/collections/champ'
+import { type AnyChamp, champDelete, champEntries, champSet } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
@@ -20,7 +20,7 @@ import type { AnyCrdt, State } from '../../../types/contract'
 import { type Place, placesOf, withPlace } from '../leaf-fields'
 import {
   childrenOf,
-  eachChild,
+  eachDifferentChild,
   type Fingerprint,
   fingerprinterOf,
   formOf,
@@ -89,20 +89,18 @@ export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pendin
   return encodeAsk(
     type,
     round === 0,
-    pending.slice(0, rangesMax).map(range => held(range, own.state, isNamed)),
+    pending.slice(0, rangesMax).map(range => ({ ...range, holds: fingerprintsIn(range, own.state, isNamed) })),
     isNamed,
   )
 }
 
-function held({ place, prefix }: Range, state: unknown, isNamed: boolean): AskedRange {
+function fingerprintsIn({ place, prefix }: Range, state: unknown, isNamed: boolean): AskedRange['holds'] {
   const prints = fingerprinterOf(formOf(place.type, isNamed))
   const part = place.get(state)
-  if (place.type.isKeyed !== true)
-    return { place, prefix, holds: { kind: 'list', prints: part === place.type.bottom ? [] : [prints.whole(part)] } }
+  if (!place.type.isKeyed) return { kind: 'list', prints: part === place.type.bottom ? [] : [prints.whole(part)] }
   const node = champUnder(part as AnyChamp, prefix)
-  if (node.size > listMax) return { place, prefix, holds: childrenOf(prints, node, prefix.length) }
-  const listed = Array.from(champEntries(node), ([key, value]) => prints.entry(key, value))
-  return { place, prefix, holds: { kind: 'list', prints: listed } }
+  if (node.size > listMax) return childrenOf(prints, node, prefix.length)
+  return { kind: 'list', prints: Array.from(champEntries(node), ([key, value]) => prints.entry(key, value)) }
 }
 
 /**
@@ -116,7 +114,7 @@ export function withAnswer<T extends AnyCrdt>(
   head: Uint8Array | undefined,
   limits: Limits = {},
 ): RangeAsker<T> {
-  const { type, own, isNamed } = asker
+  const { type, isNamed } = asker
   const of = asker.head ?? decode(type, head as Uint8Array, limits)
   const { print, ahead, done, ranges } = decodeAnswer(type, answer, of.seen, limits, isNamed)
   const round = asker.round + 1
@@ -128,84 +126,46 @@ export function withAnswer<T extends AnyCrdt>(
   let state: unknown = asker.state
   const more: Range[] = []
   for (const range of ranges) {
-    const { place, prefix } = range
-    const part = place.get(state)
-    const next =
-      place.type.isKeyed === true
-        ? learnKeyed(range, part as AnyChamp, place.get(own.state) as AnyChamp, more, isNamed)
-        : learnWhole(range, part)
-    state = withPlace(state, place, next)
-    if (range.holds.kind === 'want') more.push({ place, prefix })
+    const { place, prefix, holds } = range
+    if (holds.kind === 'want') more.push({ place, prefix })
+    else if (holds.kind === 'unknown') state = withPlace(state, place, place.type.bottom)
+    else if (place.type.isKeyed)
+      state = withPlace(state, place, withRange(asker, range, place.get(state) as AnyChamp, more))
+    else if (holds.kind === 'all') state = withPlace(state, place, holds.state)
   }
   const pending = [...more, ...asker.pending.slice(done)]
-  return { type, own, isNamed, round, pending, head: of, ahead, print, state: state as State<T>, isLost }
+  return { ...asker, round, pending, head: of, ahead, print, state: state as State<T> }
 }
 
 /** Returns the peer's version. Undefined if the comparison is unfinished, or the result has the wrong fingerprint. */
 export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | undefined {
   const { type, head, ahead, print, state } = asker
-  if (asker.isLost || isAsking(asker) || head === undefined || print === undefined) return undefined
+  if (asker.isLost || isAsking(asker) || head === undefined) return undefined
   if (!samePrint(printOf(type, state, asker.isNamed), print)) return undefined
   return makeDelta<T>(false, head.seen, ahead, head.chains, head.stamp, state)
 }
 
-function learnWhole({ place, holds }: AnsweredRange, part: unknown): unknown {
-  return holds.kind === 'unknown' ? place.type.bottom : holds.kind === 'all' ? holds.state : part
-}
-
-/**
- * Applies one answered range to the reconstructed map, and adds subranges that differ to `more`. `own` is the local
- * map.
- */
-function learnKeyed(
+/** Applies an answered range to the reconstructed map, and adds the subranges that still differ to `more`. */
+function withRange(
+  { own, isNamed }: RangeAsker<AnyCrdt>,
   { place, prefix, holds }: AnsweredRange,
   known: AnyChamp,
-  own: AnyChamp,
   more: Range[],
-  isNamed: boolean,
 ): AnyChamp {
-  const node = champUnder(own, prefix)
-  switch (holds.kind) {
-    case 'want':
-      return known
-    case 'unknown':
-      return place.type.bottom as AnyChamp
-    case 'all':
-      return withEntries(without(known, node), holds.state as AnyChamp)
-    case 'changes': {
-      const listed = [...champEntries(node)]
-      const lacks = holds.lacks.reduce((map, at) => withoutKey(map, listed[at]?.[0]), known)
-      return withEntries(lacks, holds.state as AnyChamp)
-    }
-    case 'children': {
-      const prints = fingerprinterOf(formOf(place.type, isNamed))
-      let left = known
-      eachChild(node, prefix.length, holds, (digit, child, theirs) => {
-        if (theirs === undefined) left = without(left, child)
-        else if (child.size === 0 || !samePrint(prints.node(child), theirs))
-          more.push({ place, prefix: [...prefix, digit] })
-      })
-      return left
-    }
+  const node = champUnder(place.get(own.state) as AnyChamp, prefix)
+  let map = known
+  const remove = (entries: Iterable<readonly [Scalar, unknown] | undefined>): void => {
+    for (const entry of entries) if (entry) map = champDelete(map, entry[0])
   }
-}
-
-function without(map: AnyChamp, node: AnyChamp): AnyChamp {
-  let left = map
-  champEach(node, (_, key) => {
-    left = withoutKey(left, key)
-  })
-  return left
-}
-
-function withoutKey(map: AnyChamp, key: Scalar | undefined): AnyChamp {
-  return key === undefined ? map : champUpdate(map, key, () => undefined)
-}
-
-function withEntries(map: AnyChamp, entries: AnyChamp): AnyChamp {
-  let next = map
-  champEach(entries, (value, key) => {
-    next = champUpdate(next, key, () => value)
-  })
-  return next
+  if (holds.kind === 'children')
+    eachDifferentChild(fingerprinterOf(formOf(place.type, isNamed)), node, prefix, holds, (under, child, theirs) => {
+      if (theirs) more.push({ place, prefix: under })
+      else remove(champEntries(child))
+    })
+  else if ('state' in holds) {
+    const listed = [...champEntries(node)]
+    remove(holds.kind === 'all' ? listed : holds.lacks.map(at => listed[at]))
+    for (const [key, value] of champEntries(holds.state as AnyChamp)) map = champSet(map, key, value)
+  }
+  return map
 }

@@ -9,16 +9,17 @@
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import { byteWriter } from '../../../codec/byte-writer'
-import { seal, unseal } from '../../../codec/envelope'
 import type { Limits, Reader, Writer } from '../../../codec/format'
 import { readContext, writeContext } from '../../../codec/replica-map'
+import { valuesEqual } from '../../../codec/value'
 import { popcount } from '../../../core/collections/champ'
 import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
+import { sealFor, unsealFor } from '../fragments/fragment'
 import { type Place, placeAlong, placesOf } from '../leaf-fields'
 import type { Children, Fingerprint } from './fingerprint'
-import { formOf } from './fingerprint'
+import { formOf, writePrint } from './fingerprint'
 
 /** A path from the root of a map's trie, with five hash bits per level. */
 export type Prefix = readonly number[]
@@ -71,7 +72,7 @@ export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly Aske
     writer.uint(holds.kind === 'children' ? 1 : 0)
     writeHeld(writer, holds)
   })
-  return seal(writer.done(), fingerprintOf(type), writer.version())
+  return sealFor(type, writer)
 }
 
 /** A decoded query. */
@@ -83,13 +84,13 @@ export interface RangeAsk {
 
 /** Throws like `decode`. */
 export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, state: unknown = type.bottom): RangeAsk {
-  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
+  return unsealFor(type, bytes, limits, reader => {
     const flags = reader.uint()
     const [isFirst, isNamed] = [flags % 2 === 1, flags >= 2]
     const places = placesOf(type, isNamed ? state : type.bottom)
     const ranges = reader.list((): AskedRange | UnknownRange => {
       const { names, place, number, outline } = readPlace(places, reader, isNamed)
-      if (!isNamed && place !== undefined && number !== typeNumber(place)) refuseType(reader, place, number)
+      if (place) checkTypeNumber(reader, place, number)
       const prefix = readPrefix(reader)
       const holds: Children | Listed =
         reader.uint() === 1 ? readChildren(reader) : { kind: 'list', prints: reader.list(() => readPrint(reader)) }
@@ -150,7 +151,7 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
       if (holds.kind === 'children') writeHeld(writer, holds)
       if (holds.kind === 'changes')
         writer.list(holds.lacks, (at, i) => writer.after((holds.lacks[i - 1] ?? -1) + 1, at))
-      if (holds.kind === 'all' || holds.kind === 'changes') formOf(place.type, isNamed).write(writer, holds.state)
+      if ('state' in holds) formOf(place.type, isNamed).write(writer, holds.state)
       if (!isNamed) writer.markBytes(start, bytesMark, dateMark)
     },
     end(done) {
@@ -158,7 +159,7 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
       if (writer.needsForm) return answerWriter(type, print, ahead).end(0)
       writer.uint(0)
       writer.uint(done)
-      return seal(writer.done(), fingerprintOf(type), writer.version())
+      return sealFor(type, writer)
     },
   }
 }
@@ -175,7 +176,7 @@ export function decodeAnswer(
   limits: Limits,
   isNamed = false,
 ): RangeAnswer {
-  return unseal(bytes, fingerprintOf(type), shapeOf(type), limits, reader => {
+  return unsealFor(type, bytes, limits, reader => {
     reader.expect(seen, false)
     const print = readPrint(reader)
     const ahead = readContext(reader)
@@ -209,21 +210,23 @@ function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): Answered
     return reader.refuse('known fields (the peer is newer: upgrade this application)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
   if (kind === 'unknown') return { place, prefix: [], holds: { kind } }
-  if (!isNamed && number !== typeNumber(place)) refuseType(reader, place, number)
+  checkTypeNumber(reader, place, number)
   const form = formOf(place.type, isNamed)
   const codec =
     form === place.type ? form : ((reader.schemas as Schemas)().typeReader(place.type, fingerprintOf(form)) as AnyCrdt)
-  const prefix = readPrefix(reader)
-  if (kind === 'want') return { place, prefix, holds: { kind } }
-  if (kind === 'children') return { place, prefix, holds: readChildren(reader) }
-  if (kind === 'all') return { place, prefix, holds: { kind, state: codec.read(reader) } }
-  let next = 0
+  return { place, prefix: readPrefix(reader), holds: readContent(reader, kind, codec) }
+}
+
+function readContent(reader: Reader, kind: (typeof kinds)[number], type: AnyCrdt): AnsweredRange['holds'] {
+  if (kind === 'children') return readChildren(reader)
+  if (kind === 'all') return { kind, state: type.read(reader) }
+  if (kind !== 'changes') return { kind }
+  let at = -1
   const lacks = reader.list(() => {
-    const at = reader.after(next)
-    next = at + 1
+    at = reader.after(at + 1)
     return at
   })
-  return { place, prefix, holds: { kind, lacks, state: codec.read(reader) } }
+  return { kind, lacks, state: type.read(reader) }
 }
 
 function writePlace(writer: Writer, place: Place, isNamed: boolean): void {
@@ -245,12 +248,7 @@ function readPlace(places: readonly Place[], reader: Reader, isNamed: boolean): 
   if (!Array.isArray(names)) reader.refuse('the names of fields', names)
   const [number, outline] = isNamed ? [undefined, reader.value()] : [reader.uint(), undefined]
   if (outline !== undefined && typeof outline !== 'string') reader.refuse('the outline of a type', outline)
-  const place = places.find(
-    of =>
-      of.names.length === names.length &&
-      of.names.every((name, i) => name === names[i]) &&
-      (!isNamed || outlineOf(of.type) === outline),
-  )
+  const place = places.find(of => valuesEqual(of.names, names) && (!isNamed || outlineOf(of.type) === outline))
   return { names, place, number, outline }
 }
 
@@ -280,12 +278,14 @@ function typeNumber({ type }: Place): number {
   return fingerprintOf(type) >>> 4
 }
 
-function refuseType(reader: Reader, place: Place, came: unknown): never {
-  return reader.refuse(
-    `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeNumber(place)})`,
-    came,
-    'type',
-  )
+/** A named comparison has no number: there, the outline has selected the field. */
+function checkTypeNumber(reader: Reader, place: Place, received: number | undefined): void {
+  if (received !== undefined && received !== typeNumber(place))
+    reader.refuse(
+      `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeNumber(place)})`,
+      received,
+      'type',
+    )
 }
 
 function writePrefix(writer: Writer, prefix: Prefix): void {
@@ -309,11 +309,6 @@ function readChildren(reader: Reader): Children {
   const bits = reader.uint()
   if (bits > 0xffffffff) reader.refuse('32 bits', bits)
   return { kind: 'children', bits, prints: Array.from({ length: popcount(bits) }, () => readPrint(reader)) }
-}
-
-function writePrint(writer: Writer, { low, high }: Fingerprint): void {
-  writer.uint(low)
-  writer.uint(high)
 }
 
 function readPrint(reader: Reader): Fingerprint {

@@ -4,7 +4,8 @@
  * One side sends queries, and the other answers them from one fixed version. If both start, the one whose name sorts
  * first continues. The fingerprints of a large state are first computed over many timer steps.
  */
-import { emptyContext, joinContexts, sharedContext } from '../../../clocks/causal-context'
+
+import { joinContexts, sharedContext } from '../../../clocks/causal-context'
 import { diff } from '../../../replica/diff'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
@@ -16,9 +17,8 @@ import { beginFragments } from '../fragments/send-fragments'
 import { restartHandshake, sendHandshake } from '../handshake'
 import { sendsOnly } from '../rejection'
 import { activePeer, editPeer, note, send, setTimer, streamOf } from '../step'
-import { addFlight, restartWait, rewind } from '../stream'
+import { addFlight, flightOf, restartWait, rewind } from '../stream'
 import type { MessageOf } from '../sync-message'
-import type { Peer } from '../sync-state'
 import { warmFingerprints } from './fingerprint'
 import { answerRanges } from './range-answer'
 import { askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-asker'
@@ -39,29 +39,29 @@ const warmEntries = 500
 function compare(step: Step, peer: Receiver): void {
   const { options, nowMs } = step
   const { out, query } = peer
-  const { life } = out
+
   // A full window: the peer is sent nothing else until it answers or a retry is due.
   out.flights = []
-  addFlight(out, { upTo: out.base, bytes: options.windowBytes, seen: emptyContext(), after: emptyContext() }, nowMs)
-  if (peer.transfer?.kind !== 'ranges' || peer.transfer.life !== life) {
+  addFlight(out, flightOf(out.base, options.windowBytes), nowMs)
+  if (peer.transfer?.kind !== 'ranges') {
     // The peer is comparing already, and one comparison serves both directions.
-    if (query?.life === life && query.untilMs > nowMs) return
+    if (query?.life === out.life && query.untilMs > nowMs) return
     const asker = rangeAsker<AnyCrdt>(options.type, deltaOf(step.state.replica), peer.readsNames)
-    peer.transfer = { kind: 'ranges', life, begun: nowMs, asker }
+    peer.transfer = { kind: 'ranges', begun: nowMs, asker }
     note(step, 'ranges compared')
   }
   sendQuery(step, peer)
 }
 
 /** Sends the next query, once the fingerprints are computed. */
-function sendQuery(step: Step, { name, transfer }: Peer): void {
+function sendQuery(step: Step, { name, transfer, out }: Receiver): void {
   if (transfer?.kind !== 'ranges') return
-  const { life: to, begun, asker } = transfer
+  const { begun, asker } = transfer
   if (isWarm(step, asker.own, asker.isNamed))
     send(step, name, {
       kind: 'ask',
       session: step.state.session,
-      to,
+      to: out.life,
       begun,
       round: asker.round,
       bytes: askRanges(asker),
@@ -95,7 +95,7 @@ function warm(step: Step): void {
   const { state } = step
   state.isWarming = false
   for (const [name, peer] of state.peers) {
-    if (peer.transfer?.kind === 'ranges' && peer.transfer.asker.round === 0) sendQuery(step, peer)
+    if (peer.transfer?.kind === 'ranges' && peer.transfer.asker.round === 0) sendQuery(step, peer as Receiver)
     if (peer.query?.ask !== undefined) sendAnswer(step, editPeer(step, name))
     // Work on only one state per step.
     if (state.isWarming) return
@@ -109,7 +109,7 @@ function receiveQuery(step: Step, peer: PeerDraft, ask: MessageOf<'ask'>): void 
   const { state } = step
   const { session: life, begun } = ask
   const { transfer, query } = peer
-  if (transfer?.kind === 'ranges' && transfer.life === life) {
+  if (transfer?.kind === 'ranges' && peer.out?.life === life) {
     if (state.self < peer.name) {
       note(step, 'both ask')
       return
@@ -127,8 +127,7 @@ function receiveAnswer(
   { session, to, begun, round, head, bytes }: MessageOf<'answer'>,
 ): void {
   const transfer = streamOf(step, name, { session: to, by: session }) && step.state.peers.get(name)?.transfer
-  if (transfer?.kind !== 'ranges' || transfer.life !== session) return
-  if (transfer.begun !== begun || transfer.asker.round !== round) return
+  if (transfer?.kind !== 'ranges' || transfer.begun !== begun || transfer.asker.round !== round) return
   const peer = activePeer(step, name) as Receiver
   const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step)))
   if (asker !== undefined && isAsking(asker)) {
@@ -150,15 +149,12 @@ const isRefused = ({ effects }: Step): boolean => effects.at(-1)?.kind === 'refu
 /** Joins what the peer has and we lack, and sends what it lacks. */
 function exchangeDifference(step: Step, peer: Receiver, theirs: Delta<AnyCrdt>): void {
   const { replica } = step.state
-  const {
-    name,
-    out: { life },
-  } = peer
+  const { name, out } = peer
   peer.seen = sharedContext(joinContexts(peer.seen, theirs.seen), replica.seen)
   if (step.options.canApply !== sendsOnly)
-    catchInvalid(step, peer, () => applyDelta(step, peer, life, diff(step.options.type, theirs, replica)))
+    catchInvalid(step, peer, () => applyDelta(step, peer, out.life, diff(step.options.type, theirs, replica)))
   if (isRefused(step)) return
-  peer.transfer = { kind: 'found', life, theirs }
+  peer.transfer = { kind: 'found', theirs }
   step.sending?.sendTo(step, name)
   // Report the new version, so that the peer need not start its own comparison.
   sendHandshake(step, name)
