@@ -1,6 +1,5 @@
-// `npm run bench -- all --write`: all parts behind docs/benchmarks.md, one after the other. A part that fails does not
-// stop the others, and the same command goes on where a run was stopped, as long as commit, day and options are the
-// same.
+// `npm run bench -- all --write`: runs all parts behind docs/benchmarks.md in sequence. A failing part does not stop
+// the rest. The same command resumes an interrupted run, if commit, day and options are unchanged.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +10,7 @@ import { root } from '../scripts/ensure-install.mjs'
 
 const folder = join(root, '.reports', 'bench-all')
 const record = join(folder, 'run.json')
-// The tables take longest, so that they keep each figure, not only that they are done.
+// The tables take longest, so they save each figure for resuming.
 const parts = {
   summary: ['summary'],
   tables: ['--kept', join(folder, 'tables.jsonl')],

@@ -1,13 +1,13 @@
-/** Starts a `worker.ts` process for each question, and keeps the answers where a run may be stopped and go on. */
+/** Starts a `worker.ts` process for each measurement, and caches the results so that a run can resume. */
 import { execFile } from 'node:child_process'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import type { Peer } from './peers'
 
-/** What a worker found; null if it lacks the means, or failed, which is reported. */
+/** Resolves to a worker's result. Null if the library lacks the feature, or if the worker failed, which is reported. */
 export type Ask = <R>(job: string, peer: Peer, argument: string) => Promise<R | null>
 
-/** With `kept`, a file with a line for each answer, it asks only for what is not in there, and adds to it. */
+/** `kept` is a cache file with one line per result. Only missing results are measured and appended. */
 export function asker(worker: string, kept: string | undefined): Ask {
   const lines = kept !== undefined && existsSync(kept) ? readFileSync(kept, 'utf8').split('\n') : []
   const known = new Map(lines.filter(Boolean).map(line => JSON.parse(line) as [string, unknown]))

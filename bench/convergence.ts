@@ -1,7 +1,7 @@
 /**
- * Whether a library's types converge: random histories over three replicas, exchanged as its protocol allows.
+ * Checks that a library's types converge, with random histories on three replicas and its own sync protocol.
  *
- * A type that does not keep these laws is measured but not ranked: it is quick at something else.
+ * A type that fails is measured but not ranked, because it solves an easier problem.
  */
 import type { CounterShape, Library, MapShape, Replicated, SetShape, TextShape } from './peers/peer'
 import { below, type Random, random, shuffled } from './random'
@@ -9,7 +9,7 @@ import { below, type Random, random, shuffled } from './random'
 /** By shape, `passed` or the first law that failed, in a sentence. */
 export type Verdicts = Readonly<Record<string, string>>
 
-/** Replicas in the making of one history, and what every observer knows to be true at its end. */
+/** The replicas and updates of one random history. */
 interface History {
   readonly docs: unknown[]
   /** By replica, the numbers of the updates that it has. */
@@ -17,7 +17,7 @@ interface History {
   readonly updates: { readonly bytes: Uint8Array; readonly needs: ReadonlySet<number> }[]
 }
 
-/** A random edit of a document, and at the end a complaint if the common view is not possible after these edits. */
+/** Makes random edits, and checks that the final value is a possible result of them. */
 interface Game {
   edit(doc: unknown, next: Random): unknown
   complaint(doc: unknown): string | undefined
@@ -36,7 +36,7 @@ export function convergence(library: Library, shapes: readonly string[]): Verdic
   if (has('set') && set !== undefined) verdicts.set = judge(set, () => setGame(set))
   if (has('counter') && counter !== undefined) verdicts.counter = judge(counter, () => counterGame(counter))
   if (has('text') && text?.since !== undefined) {
-    // Updates that get lost and come twice are none for a stream: there each stands alone.
+    // A stream cannot handle lost or duplicated updates, so use the self-contained format.
     const judged = text.standingAlone ?? text
     verdicts.text = judge(judged, () => textGame(judged), 'updates')
     verdicts['text, states'] = judge(judged, () => textGame(judged))
@@ -45,8 +45,8 @@ export function convergence(library: Library, shapes: readonly string[]): Verdic
 }
 
 /**
- * How replicas get all at the end. `lacking`: from each other, what they lack of each other. `updates`: every update of
- * every edit; then only new replicas, which have nothing, get what they lack.
+ * The final sync. With `lacking`, replicas exchange differences. With `updates`, they receive every update, and only
+ * empty replicas use differences.
  */
 type Exchange = 'lacking' | 'updates'
 
@@ -89,7 +89,7 @@ function play(type: Replicated<unknown>, game: Game, next: Random, exchange: Exc
   }
   const impossible = game.complaint(history.docs[0])
   if (impossible !== undefined) return impossible
-  // Every replica has all, so that no update comes too early for a protocol in causal order.
+  // Every replica has all updates, so redelivery cannot violate causal order.
   for (const { bytes } of shuffled(history.updates, next)) {
     history.docs.forEach((doc, i) => {
       history.docs[i] = type.apply?.(doc, bytes)
@@ -108,9 +108,7 @@ function editOne(type: Replicated<unknown>, game: Game, history: History, next: 
   known.add(history.updates.length - 1)
 }
 
-/**
- * Any update to any replica: late, early, or once more. A protocol in causal order gets it once it has what it needs.
- */
+/** Delivers a random update: late, early or twice. A protocol that needs causal order gets it only after its causes. */
 function deliverOne(type: Replicated<unknown>, history: History, next: Random): void {
   if (history.updates.length === 0) return
   const number = below(next, history.updates.length)
@@ -122,7 +120,7 @@ function deliverOne(type: Replicated<unknown>, history: History, next: Random): 
   known.add(number)
 }
 
-/** A whole replica merged into another of the same process, where the library can. */
+/** Merges one whole replica into another, if the library supports that. */
 function mergeOne(type: Replicated<unknown>, { docs, known }: History, next: Random): void {
   const from = below(next, replicas)
   const to = (from + 1 + below(next, replicas - 1)) % replicas
@@ -131,12 +129,12 @@ function mergeOne(type: Replicated<unknown>, { docs, known }: History, next: Ran
   for (const number of known[from] as Set<number>) known[to]?.add(number)
 }
 
-/** Stores a replica and goes on with what was stored, under a new id. */
+/** Saves a replica and reloads it under a new id. */
 function reloadOne(type: Replicated<unknown>, { docs }: History, at: number, id: number): void {
   docs[at] = type.decode?.(type.encode?.(docs[at]) as Uint8Array, id)
 }
 
-/** Brings a fresh replica up to date with each of the others, in each of the six orders, and gives the views. */
+/** Syncs a fresh replica with the three replicas in all six orders, and returns the values. */
 function gatherInEveryOrder(type: Replicated<unknown>, docs: readonly unknown[]): string[] {
   const orders = [0, 1, 2].flatMap(a => [0, 1, 2].flatMap(b => (a === b ? [] : [[a, b, 3 - a - b]])))
   return orders.map((order, i) => {
@@ -146,7 +144,7 @@ function gatherInEveryOrder(type: Replicated<unknown>, docs: readonly unknown[])
   })
 }
 
-/** Each from each, in random order, twice: so that everything gets everywhere whatever the order. */
+/** Syncs all pairs in random order. Two passes spread every update, whatever the order. */
 function exchangeAll(type: Replicated<unknown>, { docs }: History, next: Random): void {
   const pairs = [0, 1, 2].flatMap(a => [0, 1, 2].flatMap(b => (a === b ? [] : [[a, b] as const])))
   for (let round = 0; round < 2; round++) {
@@ -187,8 +185,7 @@ function mapGame(map: MapShape<unknown>): Game {
         const found = map.get(doc, key)
         const values = written.get(key)
         if (found === undefined && values !== undefined && !deleted.has(key)) return `lost the key ${key}`
-        // Where a delete and a set were delivered apart, a register may stand at its initial value, as Meldkit
-        // documents.
+        // If a delete and a set were delivered separately, a register may show its initial value, as Meldkit documents.
         if (found !== undefined && !values?.has(found) && !deleted.has(key)) return `made up the value ${found}`
       }
       return undefined
@@ -229,7 +226,7 @@ function counterGame(counter: CounterShape<unknown>): Game {
   }
 }
 
-/** Every character is another, so that one sees which are lost, doubled, or in another order than somebody has seen. */
+/** Every character is unique, which reveals lost, duplicated and reordered ones. */
 function textGame(text: TextShape<unknown>): Game {
   const deleted = new Set<string>()
   const seen: string[] = []

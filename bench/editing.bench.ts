@@ -1,7 +1,8 @@
-// What a keystroke costs the store and the core of the bindings, without an editor: `npm run bench -- editing`. Two
-// stores in one process, each with storage and an undo history. Each keystroke is a message of its own, and is shown
-// before the next. All processor time counts, with garbage collection: for the author until the reader's store gets the
-// bytes, then for the reader. "edit" is the part that the author's key handler waits for, in elapsed time.
+// `npm run bench -- editing`: the cost of a keystroke in the store and the core of the bindings, without an editor.
+//
+// Two stores share one process, each with storage and an undo history. Each keystroke is its own message, and is shown
+// before the next. All CPU time counts, including garbage collection: for the author until the reader's store gets the
+// bytes, then for the reader. "edit" is the elapsed time that the author's key handler waits for.
 
 import { causal, richDocument, text, weak } from 'meldkit'
 import { type Changes, carets, editable, richModel } from 'meldkit/edit'
@@ -11,7 +12,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 
 interface Workload {
   readonly units: number
-  /** Plain text if left out. */
+  /** Default: plain text. */
   readonly marks?: number
   readonly hasCarets?: boolean
 }

@@ -1,7 +1,4 @@
-/**
- * What a keystroke in a rich document of 100 KB costs, by the number of its marks: the edit, and then reading its
- * effect.
- */
+/** The cost of a keystroke in a rich document of 100 KB, by number of marks: the edit, and then reading its effect. */
 import { change, type Replica, replica, richDocument, view } from 'meldkit'
 import { bench } from './harness'
 

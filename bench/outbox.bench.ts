@@ -1,5 +1,5 @@
 /**
- * What a long outbox costs: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among
+ * The cost of a long outbox: reopening and uploading 100,000 offline keystrokes, and settling 1,000 rejections among
  * 10,000 changes. Client and server share one process. Each job gets a new one, so all times are cold.
  * `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
@@ -23,7 +23,7 @@ async function timed<Result>(name: string, work: () => Promise<Result>): Promise
   return result
 }
 
-/** A client that has synced once, and whose server is gone. `serve` starts that again. */
+/** Returns a client that has synced once, and whose server is down. `serve` restarts the server. */
 async function offlineClient() {
   const [hub, storage, serverStorage] = [inProcessHub({ reconnectMs: 1 }), memoryStorage(), memoryStorage()]
   const seen = { rejections: 0 }

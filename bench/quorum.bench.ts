@@ -1,7 +1,4 @@
-/**
- * What reads and writes by quorum cost beside the network: all work of the library for one operation, its replicas
- * included, with N = 3 and every answer given at once. By processor time, which other programs disturb least.
- */
+/** The CPU time of one quorum read or write, including its replicas, with N = 3 and no network delay. */
 import { type Outcome, operationId } from 'meldkit'
 import {
   abdRead,
@@ -39,11 +36,11 @@ const rounds = 5
 const count = 100_000
 const three = ['a', 'b', 'c']
 
-/** Median microseconds of processor time for one run of `work`, which is told how often it ran before. */
+/** Returns the median CPU microseconds of `work`, which receives the iteration number. */
 function timed(work: (i: number) => void, times = count): number {
   const each: number[] = []
   for (let round = -1; round < rounds; round++) {
-    // No forced collection: it would throw away shapes of objects that are just not alive, and the code made for them.
+    // A forced garbage collection would discard hidden classes without live objects, and their optimized code.
     const start = process.cpuUsage()
     for (let i = 0; i < times; i++) work(i)
     const { user, system } = process.cpuUsage(start)
@@ -78,7 +75,7 @@ function answering<State, Ask, Answer>(
   }
 }
 
-/** Runs an operation to its end; the answers of one round come in the order of the asks. */
+/** Runs an operation to its end. Answers arrive in the order of the requests. */
 function drive<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   answer: Answering<Ask, Answer>,
@@ -92,7 +89,7 @@ function drive<State, Ask, Answer, Value>(
       if (effect.kind === 'done') return effect.outcome
       if (effect.kind !== 'ask') continue
       const { to: from, call } = effect
-      // Written out: to spread a moment takes longer than a step.
+      // Lists every property, because a spread takes longer than a step.
       events.push({
         kind: 'answer',
         from,

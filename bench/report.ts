@@ -92,7 +92,7 @@ function converges(peer: Peer, job: Job, laws: Laws): boolean {
   return found.length > 0 && found.every(verdict => verdict === 'passed')
 }
 
-/** Decoded replicas are of the type whose laws were checked. */
+/** The adapter with decoded replicas uses the same type, so it shares the verdict. */
 const lawsOf = ({ name }: Peer): string => (name === 'meldkit-apart' ? 'meldkit' : name)
 
 const notesOf = (peer: Peer, measured: ByPeer): readonly string[] => measured.get(peer.name)?.note?.split('; ') ?? []

@@ -1,5 +1,5 @@
 /**
- * What single rows cost: a client that asks for 100 rows of a small and a large room, and a change among 500 clients
+ * The cost of single rows: a client that requests 100 rows of a small and a large room, and a change among 500 clients
  * with private rows. The server and each new client have their own processes, and talk over WebSockets.
  * `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */

@@ -113,7 +113,7 @@ function checkTypes() {
   process.exitCode = spawnSync(process.execPath, [tsc, '-p', bench], { cwd: root, stdio: 'inherit' }).status ?? 1
 }
 
-/** Installs the libraries to compare with, when they are not there as bench/package-lock.json has them. */
+/** Installs the other libraries, unless they match bench/package-lock.json. */
 function installPeers() {
   const wanted = readPackages(join(bench, 'package-lock.json'))
   const record = join(bench, 'node_modules', '.package-lock.json')

@@ -1,5 +1,5 @@
-// What an unknown field costs an old store, next to a store that declares it: `npm run bench -- schema`.
-// A writer, the measured store and a reader form a line in one process. Times are processor time of all three.
+// `npm run bench -- schema`: the cost of an unknown field in an old store, compared with a store that declares it. A
+// writer, the measured store and a reader form a chain in one process. Times are the CPU time of all three.
 
 import { eventual, lwwRegister, orMap, struct } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

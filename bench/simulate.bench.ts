@@ -1,7 +1,4 @@
-/**
- * How many schedules the simulator runs a second on one core, and how long the checkers take. By processor time, which
- * other programs disturb least; all seeds are fixed.
- */
+/** The simulator's schedules per second on one core, and the speed of the checkers. Uses CPU time and fixed seeds. */
 import { addWinsSet } from 'meldkit'
 import {
   checkCausal,
@@ -21,7 +18,7 @@ const rounds = 5
 function timed(work: () => void): number {
   const times: number[] = []
   for (let i = -1; i < rounds; i++) {
-    // No forced collection: it would throw away shapes of objects that are just not alive, and the code made for them.
+    // A forced garbage collection would discard hidden classes without live objects, and their optimized code.
     const start = process.cpuUsage()
     work()
     const { user, system } = process.cpuUsage(start)

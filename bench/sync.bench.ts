@@ -1,6 +1,6 @@
 /**
- * What synchronization costs beside network and disk: noting a change, and a stream of changes from one machine to
- * another with every message encoded and decoded. By processor time, which other programs disturb least.
+ * The CPU time of syncing, without network and disk: recording a change, and streaming changes between two machines
+ * with every message encoded and decoded.
  */
 import { change, type Delta, pnCounter, type Replica, replica, sync, view } from 'meldkit'
 import { network } from '../test/sync/support/by-hand'
@@ -10,7 +10,7 @@ const Likes = pnCounter()
 type Likes = typeof Likes
 const now = { wallMs: 0, monotonicMs: 0, random: 7 }
 
-/** Median microseconds of processor time a time. */
+/** Returns the median CPU microseconds per iteration. */
 function timed(times: number, prepare: () => () => void): number {
   const each: number[] = []
   for (let round = -2; round < rounds; round++) {
@@ -39,7 +39,7 @@ function changes(count: number): (readonly [Replica<Likes>, Delta<Likes>])[] {
   })
 }
 
-/** Increments in step with time, so many a millisecond; messages take `delayMs`. */
+/** Makes `perMs` increments per simulated millisecond. Messages take `delayMs`. */
 function streamed(count: number, perMs: number, delayMs: number): () => void {
   const net = network(Likes, ['alice', 'bob'], 'causal')
   net.run()

@@ -1,6 +1,6 @@
 /**
- * The table of Meldkit and its peers: one process after the other, one for each peer and job, in an order that a seed
- * gives, then the tables as text. Called by run.mjs, which bundles this and worker.ts.
+ * Compares Meldkit's data types with other libraries, and prints the tables. Each peer and job runs in its own process,
+ * one at a time, in a seeded order. Called by run.mjs, which bundles this and worker.ts.
  */
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -82,7 +82,7 @@ for (const [i, { job, peer }] of shuffled(runs, random(seed)).entries()) {
   const begunMs = performance.now()
   const measured = await ask<Measured>(job.name, peer, String(scale))
   const seconds = ((performance.now() - begunMs) / 1000).toFixed(1)
-  // For whoever watches a long run, or ends it early.
+  // Print progress, which also survives an interrupted run.
   process.stderr.write(` ${measured === null ? '–' : JSON.stringify(measured.values)} ${seconds} s\n`)
   if (measured) results.get(job.name)?.set(peer.name, measured)
 }

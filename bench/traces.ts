@@ -1,9 +1,9 @@
 /**
- * Recorded editing sessions, read from outside of the project, since they are data that it does not ship; where they
- * are absent, a session that `typing.ts` makes up stands in for the sequential ones, and the results say so.
+ * Loads recorded editing sessions, which the repository does not ship. If they are absent, a synthetic session from
+ * `typing.ts` replaces the sequential ones, and the results get a note.
  *
- * The files are those of josephg/editing-traces, gzipped, in `sequential/` and `concurrent/` of the folder that
- * MELDKIT_TRACES names; without it, of ../shared/traces beside the project.
+ * The files are those of josephg/editing-traces, gzipped, in `sequential/` and `concurrent/`. Their folder is
+ * MELDKIT_TRACES, or ../shared/traces by default.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,15 +13,15 @@ import { typed } from './typing'
 
 export interface Trace {
   readonly patches: readonly Patch[]
-  /** The text that the patches make of an empty one. */
+  /** The final text. */
   readonly end: string
-  /** What the results have to say about it. */
+  /** A note for the results. */
   readonly note?: string
-  /** Which part it is of the one that was to be replayed, if not all. */
+  /** Its share of the full trace, if it was shortened. */
   readonly share?: number
 }
 
-/** One edit of a live session: what its replica has to know first, and what it does then. */
+/** One edit of a concurrent session, with the edits that its replica must receive first. */
 export interface LiveEdit {
   readonly writer: number
   /** The numbers of the edits that it receives before. */
@@ -43,7 +43,7 @@ export type Sequential = (typeof sequential)[number]
 const folder = process.env.MELDKIT_TRACES ?? join('..', 'shared', 'traces')
 const madeUp = 20_000
 
-/** What a reader has to be told before the tables, if traces are absent. */
+/** Returns a warning for the tables if traces are absent. */
 export function traceWarning(): string | undefined {
   const all = [...sequential.map(name => `sequential/${name}`), 'concurrent/friendsforever']
   const absent = all.filter(name => !existsSync(pathOf(name)))
@@ -51,7 +51,7 @@ export function traceWarning(): string | undefined {
   return `Not found in ${folder}: ${absent.join(', ')}. Instead of automerge-paper, ${madeUp.toLocaleString('en')} made up edits are replayed; what needs the others is skipped. MELDKIT_TRACES names another folder, see bench/README.md.`
 }
 
-/** The first part of a trace, as large as `scale` says; undefined when it is absent and has no stand-in. */
+/** Returns the first `scale` share of a trace, or undefined if it is absent and has no substitute. */
 export function trace(name: Sequential, scale: number): Trace | undefined {
   const file = load<{ endContent: string; txns: { patches: Patch[] }[] }>(`sequential/${name}`)
   if (file === undefined) {
@@ -84,7 +84,7 @@ export function liveTrace(name: 'friendsforever'): LiveTrace | undefined {
   const edits = txns.map(({ parents, agent, patches }, number) => {
     const seen = known[agent] as Uint8Array
     const receives: number[] = []
-    // All ancestors that its replica has not seen; what it has seen came with its own ancestors.
+    // Collect the ancestors that the replica lacks. It has all ancestors of an edit that it has seen.
     for (const open = [...parents]; open.length > 0; ) {
       const parent = open.pop() as number
       if (seen[parent] === 1) continue
@@ -99,7 +99,7 @@ export function liveTrace(name: 'friendsforever'): LiveTrace | undefined {
   return { writers: numAgents, edits, rest, end: endContent }
 }
 
-/** What the patches make of an empty text, by plain strings. */
+/** Applies the patches to an empty string. */
 function replayed(patches: readonly Patch[]): string {
   return patches.reduce(
     (text, [index, count, inserted]) => text.slice(0, index) + inserted + text.slice(index + count),

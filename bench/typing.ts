@@ -1,4 +1,4 @@
-/** A made up editing session: someone types, corrects what was typed last, and goes back to change earlier places. */
+/** A synthetic editing session with typing, corrections and jumps to earlier positions. */
 import type { Patch } from './peers/peer'
 import { below, random } from './random'
 

@@ -5,17 +5,17 @@ import { samplesNote } from './jobs/job'
 import { peers, type Shape, shapes } from './peers'
 import type { Library } from './peers/peer'
 
-/** What a library has, and by shape whether it keeps the laws of convergence. */
+/** A library's data types, and the convergence verdict of each. */
 export interface About {
   readonly shapes: readonly Shape[]
   readonly laws: Verdicts
 }
 
-// For `about` the third is the shapes that are judged, with commas; for a job, its scale. A fourth selects one column.
+// The third argument is a job's scale, or for `about` the comma-separated types to check. A fourth selects one column.
 const [jobName, peerName, argument, column] = process.argv.slice(2) as [string, string, string, string?]
 const peer = peers.find(({ name }) => name === peerName)
 if (peer === undefined) throw new Error(`No peer is called ${peerName}.`)
-// Libraries may print too; the marker tells the result from what they say.
+// Libraries may print too, so the result has a prefix.
 console.log(`\nresult ${JSON.stringify(resultOf(await peer.load()) ?? null)}`)
 // Some libraries leave handles open.
 process.exit(0)

@@ -1,7 +1,4 @@
-/**
- * Edits a second through a JetStream stream that three servers keep: gathered by a store, and one message for each
- * edit.
- */
+/** Edits per second through a JetStream stream on three servers: batched by a store, and with one message per edit. */
 import { jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import { change, encode, eventual, lwwMap, pnCounter, replica } from 'meldkit'
@@ -10,26 +7,26 @@ import { open } from 'meldkit/store'
 import { median } from '../store/figures'
 
 const keys = 10_000
-/** Unacknowledged messages of who sends one for each edit. */
+/** The limit on unacknowledged messages without batching. */
 const inFlight = 256
 const turn = () => new Promise<void>(resolve => setImmediate(resolve))
 
 const schema = { count: eventual(pnCounter()), map: eventual(lwwMap<number>()) }
-/** What is edited: a counter, or a map of many keys. */
+/** The edited field: a counter, or a map of many keys. */
 export type What = keyof typeof schema
 
-/** Edits a second, until all were acknowledged. */
+/** Acknowledged edits per second. */
 export interface Edits {
   readonly gathered: number
   readonly single: number
 }
 
-/** The middle of the rounds, after one that warms up. */
+/** Returns the median of the rounds, after a warm-up. */
 export async function batches(servers: readonly string[], what: What, rounds: number, forMs: number): Promise<Edits> {
   const found: Edits[] = []
   for (let round = 0; round <= rounds; round++) {
     const run = { servers, what, name: `${what}-${round}`, forMs }
-    // Each is first every other time.
+    // Alternate which one runs first.
     const first = round % 2 === 0 ? await gather(run) : undefined
     const single = await send(run)
     found.push({ gathered: first ?? (await gather(run)), single })
@@ -92,7 +89,7 @@ async function send({ servers, what, name, forMs }: Run): Promise<number> {
   }
 }
 
-/** The deltas of one edit after the other. */
+/** Returns a function that makes the delta of the next edit. */
 function increments(): () => Uint8Array {
   const type = pnCounter()
   let state = replica(type, 'one')

@@ -1,8 +1,7 @@
 /**
- * `npm run bench -- engines`: what our engines cost beside the bare clients of their systems, and what more replicas
- * bring.
+ * `npm run bench -- engines`: the overhead of our engines over each system's own client, and scaling with replicas.
  *
- * Some two minutes. `--write` writes its page and chart, `--scale 0.2` takes a fifth of the time.
+ * It takes about two minutes. `--write` writes its page and chart, and `--scale 0.2` takes a fifth of the time.
  */
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -28,7 +27,7 @@ async function main(): Promise<void> {
   const begunMs = performance.now()
   const note = (text: string) => process.stderr.write(`${text}\n`)
 
-  // First what needs the cores for itself.
+  // Start with the jobs that need idle cores.
   const times = await serviceTimes(Math.ceil(200 * scale))
   const simulated = Array.from({ length: 8 }, (_, at) => ({ n: at + 1, throughput: simulate(at + 1, times) }))
   const measured: { readonly n: number; readonly throughput: number }[] = []

@@ -1,13 +1,10 @@
-/**
- * Two or more ways to do the same, one after the other in one run, so that what else the machine does meets all of
- * them.
- */
+/** Interleaves several variants of a task, so that machine load affects them equally. */
 import { median } from '../store/figures'
 
-/** Milliseconds in the middle, by the name of the way. */
+/** The median milliseconds of each variant. */
 export type Medians = Readonly<Record<string, number>>
 
-/** Does each in turn, in another order each time, until the time is up; the first twentieth only warms up. */
+/** Runs the variants in changing order until the time is up. The first 5 % is a warm-up. */
 export async function inTurn(ways: Readonly<Record<string, () => Promise<void>>>, forMs: number): Promise<Medians> {
   const names = Object.keys(ways)
   const times = new Map(names.map(name => [name, [] as number[]]))

@@ -1,7 +1,4 @@
-/**
- * How many eventual writes a second some replicas take together, each on a core of its own and each with the writes of
- * all.
- */
+/** The total eventual writes per second of several replicas. Each has its own core, and receives all writes. */
 import { once } from 'node:events'
 import { MessageChannel, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads'
 import { eventual, lwwMap } from 'meldkit'
@@ -21,18 +18,18 @@ const cpuMs = () => {
 
 /** Processor time, in milliseconds. */
 export interface ServiceTimes {
-  /** Of a write where nobody else is. */
+  /** One write without peers. */
   readonly write: number
-  /** Of a message to one other, at both ends, without what is in it. */
+  /** The overhead of one message, at both ends. */
   readonly message: readonly number[]
-  /** Of each write in it, at both ends. */
+  /** Each write in a message, at both ends. */
   readonly entry: number
 }
 
 /** Measures one store alone, and then one that writes to another, a few and many at a time. */
 export async function serviceTimes(rounds: number): Promise<ServiceTimes> {
   const hub = inProcessHub()
-  // Who listens does not keep the process alive.
+  // A listening store does not keep the process alive.
   const held = setInterval(() => {}, 60_000)
   const alone = await open(schema, { replica: 'alone', store: 'alone' })
   const [one, other] = [
@@ -40,7 +37,7 @@ export async function serviceTimes(rounds: number): Promise<ServiceTimes> {
     await open(schema, { replica: 'two', peers: [hub.transport('two')] }),
   ]
   let number = 0
-  /** Writes, until the other has it all. */
+  /** Writes, and waits until the watched store has all writes. */
   async function burst(store: typeof one, size: number, watched: typeof one): Promise<number> {
     const begun = cpuMs()
     for (let at = 0; at < size; at++) {
@@ -49,7 +46,7 @@ export async function serviceTimes(rounds: number): Promise<ServiceTimes> {
     }
     const last = number
     const isThere = () => watched.map.value.get(`${last % keys}`) === last
-    // Woken by the news itself: looking again and again would cost processor time.
+    // Subscribe, because polling would add CPU time.
     if (!isThere())
       await new Promise<void>(resolve => {
         const end = watched.map.subscribe(() => {
@@ -79,16 +76,15 @@ export async function serviceTimes(rounds: number): Promise<ServiceTimes> {
   }
 }
 
-/** For who only waits. */
 const rest = () => new Promise<void>(resolve => setTimeout(resolve, 1))
 
-/** How long a node gathers before it tells others. */
+/** The time for which a node batches changes. */
 const gatherMs = 5
 
 /**
- * Replicas that write whenever they have nothing to take in, for a while of played time; gives writes a second.
+ * Simulates replicas that write whenever they have nothing to receive. Returns writes per second.
  *
- * Half of what a message costs falls on each end, and each write goes to each other replica once.
+ * Each end pays half the cost of a message, and each write goes to each other replica once.
  */
 export function simulate(n: number, { write, message, entry }: ServiceTimes, forMs = 2000): number {
   let random = randomFrom(n)
@@ -121,7 +117,7 @@ export function simulate(n: number, { write, message, entry }: ServiceTimes, for
       replica.fresh = 0
     }
   }
-  // What still waits to be taken in has not arrived, so it counts as time.
+  // The time to receive the remaining backlog counts too.
   const late = Math.max(
     ...replicas.map(
       ({ nowMs, inbox }) => nowMs + inbox.reduce((sum, [, size]) => sum + drawn() + (size * entry) / 2, 0),
@@ -130,7 +126,7 @@ export function simulate(n: number, { write, message, entry }: ServiceTimes, for
   return (1000 * replicas.reduce((sum, { writes }) => sum + writes, 0)) / late
 }
 
-/** The same with real stores, each in a thread of its own; counted until all have everything. */
+/** The same with real stores, each in its own thread. Timed until all have converged. */
 export async function real(n: number, forMs: number): Promise<number> {
   const ports: MessagePort[][] = Array.from({ length: n }, () => [])
   for (let a = 0; a < n; a++)
@@ -158,7 +154,7 @@ export async function real(n: number, forMs: number): Promise<number> {
   }
 }
 
-/** Lets the machine compile what writes. */
+/** Lets V8 optimize the write path. */
 async function warmUp(): Promise<void> {
   const store = await open(schema, { replica: 'warm', store: 'warm' })
   for (let number = 0; number < 2 * keys; number++) {
@@ -168,7 +164,7 @@ async function warmUp(): Promise<void> {
   await store.close()
 }
 
-/** What such a thread does. Each replica writes keys of its own, and ends with one that says so. */
+/** The body of a replica's thread. It writes its own keys, and finally an end marker. */
 export async function runReplica(): Promise<void> {
   const port = parentPort as MessagePort
   const { at, n, ports, forMs } = workerData as { at: number; n: number; ports: MessagePort[]; forMs: number }

@@ -16,7 +16,7 @@ export interface Measured {
   readonly minutes: number
 }
 
-/** What was to be reached, and where it was not, why. */
+/** The goals, and the reasons for missed ones. */
 const swapGoal = 1.15
 const editsGoal = 10
 

@@ -1,7 +1,4 @@
-/**
- * A compare-and-set from a revision that is known: by the bare client of a system, through our engine, and by an update
- * of a store.
- */
+/** Times a compare-and-set from a known revision: with a system's own client, our engine, and a store's update. */
 
 import { jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
@@ -22,7 +19,7 @@ interface Bare {
   readonly end: () => unknown
 }
 
-/** What each system's own client needs for it; the revision of one swap is that from which the next one begins. */
+/** The compare-and-set of each system's own client. Each swap starts from the revision of the previous one. */
 const bareClients: Readonly<Record<string, (address: string) => Promise<Bare>>> = {
   async etcd(address) {
     const client = new Etcd3({ hosts: [address] })
@@ -80,7 +77,7 @@ const bareClients: Readonly<Record<string, (address: string) => Promise<Bare>>> 
 
 const poolOf = (address: string) => new pg.Pool({ connectionString: `postgres://postgres@${address}/postgres` })
 
-/** Both ask one and the same server. */
+/** The engine uses the same server as the bare client. */
 function engineOf(
   system: string,
   address: string,
@@ -91,7 +88,7 @@ function engineOf(
   return { engine: () => postgresStrong(pool), end: () => pool.end() }
 }
 
-/** Milliseconds in the middle of each way. */
+/** Returns the median milliseconds of each variant. */
 export async function swaps(system: string, address: string, forMs: number): Promise<Medians> {
   const bare = await (bareClients[system] as (address: string) => Promise<Bare>)(address)
   const { engine: make, end } = engineOf(system, address)

@@ -1,4 +1,4 @@
-/** What a process of a measurement can be told: it holds the data of a server, or those of some clients. */
+/** The commands of a measured process, which runs a server or some clients. */
 import type { Content } from '../load/peer'
 import { usageActions } from '../load/server'
 import { nowMs, turn } from '../store/clock'
@@ -6,7 +6,7 @@ import { median } from '../store/figures'
 import { wire } from '../store/wire'
 import type { Copy, Goal, GrowthLibrary, Served } from './peer'
 
-/** How long changes are made before the event loop has its turn, and how many at most. */
+/** The limits on a run of changes before yielding to the event loop. */
 const slice = { ms: 5, changes: 100 }
 
 export type GrowthActions = ReturnType<typeof growthActions>
@@ -48,8 +48,7 @@ export function growthActions(library: GrowthLibrary) {
       return times
     },
     /**
-     * Page views as they are: each a client with a connection of its own, some at the same time. There has been one
-     * before.
+     * Makes real page views, each with its own client and connection, several at a time. One view has happened before.
      */
     async browse(url: string, times: number, isTyping: boolean, together: number) {
       let left = times
@@ -88,8 +87,8 @@ export function growthActions(library: GrowthLibrary) {
 }
 
 /**
- * What a change takes with its listener, which is called in a microtask: by the clock or by processor time, whichever
- * is less, so that what other programs took is not in it.
+ * Times a change with its listener, which runs in a microtask. Uses the smaller of elapsed and CPU time, to exclude
+ * other processes.
  */
 async function timed(client: Copy, most: number): Promise<number> {
   const startMs = nowMs()
@@ -105,12 +104,12 @@ async function timed(client: Copy, most: number): Promise<number> {
   return Math.min(ms, (user + system) / 1000) / made
 }
 
-/** Resolves when the copy has at least so much. */
+/** Resolves when the copy has reached the goal. */
 function shown(copy: Copy, { views, letters, rows }: Goal): Promise<void> {
   return new Promise(resolve => {
     let isShown = false
     const look = (): void => {
-      // It stays subscribed, and to count costs time.
+      // The listener stays subscribed, so skip the costly counting afterwards.
       isShown ||= copy.count() >= views && copy.length() >= letters && copy.size() >= rows
       if (isShown) resolve()
     }

@@ -1,4 +1,4 @@
-/** What page views cost as a picture: page views to the right; times and bytes upwards. */
+/** Charts times and bytes against the number of page views. */
 import { type Axis, type Curve, chartSvg, type Point } from '../store/chart'
 import { growthPeers } from './peers'
 import { over } from './steps'

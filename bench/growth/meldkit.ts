@@ -13,7 +13,7 @@ const schema = { ...document, visits: eventual(pnCounter()) }
 
 function copyOf(store: Store<typeof schema>): Copy {
   const { visits, notes, rows } = store
-  // The server has saved what came before, too.
+  // The last receipt also covers earlier changes.
   let typed: Receipt | undefined
   let counted: Receipt | undefined
   return {

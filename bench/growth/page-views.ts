@@ -1,4 +1,4 @@
-/** What an application costs after its page views. */
+/** Measures an application after many page views. */
 import { restMs } from '../load/processes'
 import { pause } from '../store/clock'
 import { median, medians } from '../store/figures'
@@ -17,10 +17,10 @@ import {
 } from './processes'
 import { type Found, inSteps, type Step } from './steps'
 
-/** Clients that do nothing, and for how long: twice the time between two signs of life. */
+/** The idle clients wait for two heartbeat intervals. */
 const idle = { clients: 10, ms: 30_000 }
 const changingMs = 1_000
-/** So many real clients visit at the same time. */
+/** The number of concurrent visitors. */
 const together = 10
 
 /**
@@ -67,7 +67,7 @@ interface All {
 /** Clients without data: the first in each process, then more in the last process, which is warm by then, and ends. */
 async function firstSyncs({ server, clients, url }: All, goal: Goal, step: Step, found: Found): Promise<void> {
   const all: Figures[] = []
-  // Without a text, what comes next needs two clients.
+  // Without a text, the next step needs two clients.
   const least = goal.letters > 0 ? 1 : 2
   for (const client of clients) {
     if (all.length >= least && all.some(({ sync = 0 }) => isLong(sync))) return
@@ -85,7 +85,7 @@ async function firstSyncs({ server, clients, url }: All, goal: Goal, step: Step,
   await pause(restMs)
 }
 
-/** What a change costs with two clients: its bytes, and the time of the client that makes it. */
+/** Measures a change between two clients: its bytes, and its author's time. */
 async function changes({ server, clients }: All, step: Step, found: Found): Promise<void> {
   const [writer, reader] = clients as readonly [Process, Process]
   const arrived = async (id: string, from: Process, to: Process) =>
@@ -106,7 +106,7 @@ async function changes({ server, clients }: All, step: Step, found: Found): Prom
   await arrived('idle', writer, reader)
 }
 
-/** The bytes a second that pass between the server and a client that does nothing, in the direction that has more. */
+/** Measures the bytes per second of an idle connection, in the busier direction. */
 async function atRest({ server, clients, url }: All, ms: number, step: Step, found: Found): Promise<void> {
   const [writer, reader] = clients as readonly [Process, Process]
   const views = await writer.call('count')

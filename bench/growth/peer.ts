@@ -1,10 +1,8 @@
-/**
- * What each library does here: a counter of page views, a text and a map, at a server with a disk and at its clients.
- */
+/** The adapter interface: a counter of page views, a text and a map, on a server with a disk and on its clients. */
 import type { Server } from 'node:http'
 import type { Content, LoadClient } from '../load/peer'
 
-/** How much a copy has. */
+/** The content that a copy must reach. */
 export interface Goal extends Content {
   /** The value of the counter. */
   readonly views: number
@@ -16,7 +14,7 @@ export interface Copy extends LoadClient {
   readonly increment: () => void
   readonly onCount: (listener: () => void) => void
   readonly onRows: (listener: () => void) => void
-  /** Resolves when the server has saved everything that was changed here, where a library says so. */
+  /** Resolves when the server has saved all local changes, if the library reports that. */
   readonly saved: () => Promise<void>
   readonly close: () => Promise<void>
 }
@@ -41,7 +39,7 @@ export interface GrowthLibrary {
 export interface GrowthPeer {
   readonly name: string
   readonly title: string
-  /** What it is made of: packages in bench/package.json. */
+  /** Its packages in bench/package.json. */
   readonly packages: readonly string[]
   readonly about: string
   readonly load: () => Promise<GrowthLibrary>

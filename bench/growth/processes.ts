@@ -9,7 +9,7 @@ import type { Goal } from './peer'
 import { limited, type Step } from './steps'
 
 export interface GrowthRun extends Run {
-  /** What takes longer is not waited for. */
+  /** The timeout of a step. */
   readonly limitMs: number
   /** Makes the page views by clients over WebSockets. */
   readonly isReal: boolean
@@ -19,7 +19,7 @@ export type Process = Child<GrowthActions>
 
 /** How often times are measured. */
 export const samples = 3
-/** What takes 5 s is measured once. */
+/** A step that takes over 5 s is measured only once. */
 export const isLong = (ms: number): boolean => ms > 5_000
 
 export const nothing: Goal = { views: 0, letters: 0, rows: 0 }
@@ -50,7 +50,7 @@ export async function withFolder<R>(work: (folder: string) => Promise<R>): Promi
 export const folderBytes = (folder: string): number =>
   readdirSync(folder).reduce((sum, file) => sum + statSync(join(folder, file)).size, 0)
 
-/** Fills a folder by a server, which ends. */
+/** Runs a server that fills a folder and exits. */
 export const fillFolder = (
   run: GrowthRun,
   folder: string,

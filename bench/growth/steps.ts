@@ -35,7 +35,7 @@ export async function inSteps(job: (step: Step, found: Found) => Promise<void>):
   return found
 }
 
-/** The process, whose actions are given up after the limit. */
+/** Adds a timeout to the commands of a process. */
 export const limited = (process: Child<GrowthActions>, limitMs: number): Child<GrowthActions> => ({
   call: (action, ...args) => within(limitMs, action, process.call(action, ...args)),
   end: process.end,

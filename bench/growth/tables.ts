@@ -13,9 +13,9 @@ interface Row {
   readonly title: string
   readonly job: string
   readonly id: string
-  /** What a figure is divided by. */
+  /** The divisor of the figure. */
   readonly unit?: number
-  /** What Meldkit is to reach, at most. */
+  /** Meldkit's target, as an upper limit. */
   readonly target?: number
 }
 
@@ -71,7 +71,7 @@ export function tablesOf(measured: Measured, limitMs: number): string {
   return [...texts, ...unmade(measured, limitMs)].join('\n\n')
 }
 
-/** Says which jobs have no figures, since it took too long to make their data. */
+/** Lists the jobs without figures, whose data took too long to generate. */
 function unmade(measured: Measured, limitMs: number): readonly string[] {
   const names = [...measured].flatMap(([job, byPeer]) =>
     growthPeers.flatMap(({ name, title }) => (byPeer.get(name)?.made === over ? [`${title} (${job})`] : [])),

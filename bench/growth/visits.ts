@@ -1,8 +1,7 @@
 /**
- * The data that page views leave, made by the pure core in seconds.
+ * Generates the data of many page views in seconds, without stores.
  *
- * Visitors of a group come one after the other, each with what those before it left; the groups come at the same time,
- * and are merged.
+ * Visitors within a group are sequential. The groups are concurrent, and are merged at the end.
  */
 import { change, encode, lwwMap, merge, openStruct, pnCounter, type Replica, replica, replicaId, text } from 'meldkit'
 
@@ -10,14 +9,11 @@ const type = openStruct({ visits: pnCounter(), notes: text(), rows: lwwMap<numbe
 const causal = openStruct({})
 type Data = Replica<typeof type>
 
-/**
- * A change copies the list of all writers that it knows, so that one long row of visitors takes a time that grows with
- * its square.
- */
+/** A change copies the list of known writers, so one long sequence of visitors would take quadratic time. */
 const groupSize = 500
 
 /**
- * What a store with so many page views exports; with `isTyping` each visitor also typed a letter at the end of the
+ * Returns the export of a store after some page views. With `isTyping`, each visitor also appended a character to the
  * text.
  */
 export function visits(times: number, isTyping: boolean): Uint8Array {
@@ -44,10 +40,7 @@ function group(size: number, isTyping: boolean): Data {
   return data
 }
 
-/**
- * As `store.export` writes it: a header, the length of the eventual data, these, and the causal ones, of which there
- * are none.
- */
+/** The format of `store.export`: a header, the length of the eventual data, that data, and empty causal data. */
 function exported(data: Data): Uint8Array {
   const eventual = encode(type, data)
   const length = new Uint8Array(4)

@@ -76,7 +76,7 @@ function writeEach(map: MapShape<unknown>, count: number, keyCount: number, fact
       last = doc
     },
   })
-  // The bytes of some steps say nothing about those of all.
+  // The size of a shortened run cannot be extrapolated.
   const bytes = factor === 1 ? map.encode?.(last).length : undefined
   return { values: { ms: ms * factor, ...(bytes && { bytes }) }, ...(note && { note }) }
 }

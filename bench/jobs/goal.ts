@@ -1,19 +1,19 @@
-/** What Meldkit set out to reach in a job: a figure of its row, or its ratio to another, at most a limit. */
+/** Meldkit's goals: an upper limit on a figure, or on its ratio to another figure. */
 import { peers } from '../peers'
 
-/** The figure of a column: of the row that is judged, or of a peer. */
+/** Returns the figure in a column, for the checked row or for a peer. */
 export type Lookup = (column: string, peer?: string) => number | undefined
 
 export interface Goal {
   readonly text: string
   readonly limit: number
-  /** Which of ours is judged, if not all. */
+  /** The Meldkit adapter that it applies to. Default: all. */
   readonly peer?: string
-  /** Undefined when the run did not measure what it takes. */
+  /** Returns undefined if the run lacks a needed figure. */
   readonly of: (lookup: Lookup) => number | undefined
 }
 
-/** A figure itself. */
+/** A limit on the figure itself. */
 export function atMost(column: string, limit: number, text: string): Goal {
   return { text, limit, of: lookup => lookup(column) }
 }
@@ -51,7 +51,7 @@ export function growth(pairs: readonly (readonly [large: string, small: string])
   }
 }
 
-/** A goal of one of ours alone. */
+/** Restricts a goal to one Meldkit adapter. */
 export const only = (peer: string, goal: Goal): Goal => ({ ...goal, peer })
 
 /** All other CRDT libraries. */

@@ -1,4 +1,4 @@
-/** What a job of the table is, and how it takes its times. */
+/** The interface of a job, and its timing helpers. */
 import type { Shape } from '../peers'
 import type { Entries, Library, MapShape } from '../peers/peer'
 import { stopwatch } from '../stopwatch'
@@ -6,7 +6,7 @@ import type { Goal } from './goal'
 
 export interface Plan {
   readonly peer: string
-  /** 1 for the table; smaller while one works on it. */
+  /** 1 for published results, and smaller for quick trials. */
   readonly scale: number
   /** The only column that is needed. A job may then skip the rest. */
   readonly column?: string
@@ -20,7 +20,7 @@ export interface Column {
   readonly unit: 'ms' | 'µs' | 'bytes' | 'MB' | 'KB'
 }
 
-/** Medians by column, and what a reader has to know about them. */
+/** Medians by column, with a note for the reader. */
 export interface Measured {
   readonly values: Readonly<Record<string, number>>
   readonly note?: string
@@ -40,22 +40,22 @@ export interface Job {
   run(library: Library, plan: Plan): Measured | undefined
 }
 
-/** Samples of what is quick, and how long they may take together, in ms. */
+/** The range of sample counts for a fast task, and their total budget in milliseconds. */
 const [leastSamples, mostSamples, budget] = [5, 15, 500]
-/** What takes longer than this with what prepares it, in ms, gets few samples; and what takes very long, one. */
+/** A task that takes more milliseconds than this, including setup, gets few samples. A very slow one gets one. */
 const slow = 500
 const verySlow = 2_500
 /** A run that takes this long has warmed up by itself. */
 const warm = 1_000
 const fewSamples = 3
-/** Of all figures of this process. */
+/** The smallest sample count in this process. */
 let fewest = leastSamples
 
-/** What a reader has to know of the samples, since slow libraries get fewer. */
+/** Returns a note if a slow library got fewer samples. */
 export const samplesNote = (): string | undefined =>
   fewest === leastSamples ? undefined : fewest === 1 ? '1 sample' : `${fewest} samples`
 
-/** Makes what `work` takes, and looks at what it gives; neither is timed. */
+/** A task. Only `work` is timed. */
 export interface Timed<I, O> {
   readonly prepare: () => I
   readonly work: (input: I) => O
@@ -63,11 +63,10 @@ export interface Timed<I, O> {
 }
 
 /**
- * The median of `work` in ms; `prepare` and `check` are not timed. One run warms up; then at least 5 samples, and up to
- * 15 as long as they take less than 0.5 s with what prepares them. A median, since a mean follows the pauses of the
- * garbage collector.
+ * Returns the median milliseconds of `work`, since a mean would follow garbage collection pauses. After a warm-up it
+ * takes at least 5 samples, and up to 15 within 0.5 s including setup.
  *
- * What is slow has warmed up within its first run, which then counts as a sample.
+ * A slow task warms up within its first run, which then counts as a sample.
  */
 export const timed = <I, O>(task: Timed<I, O>): number => timedStages(() => [once(task)])[0] as number
 
@@ -98,10 +97,9 @@ export function once<I, O>({ prepare, work, check }: Timed<I, O>): number {
 export const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] as number
 
-/** `n` in the size that the run has. */
 export const scaled = (plan: Plan, n: number): number => Math.max(1, Math.round(n * plan.scale))
 
-/** How many of `n` steps this peer takes, and the note that says so when it takes fewer. */
+/** Returns how many of `n` steps this peer runs, with a note if it runs fewer. */
 export function steps(plan: Plan, n: number, fewer: number = n): { readonly steps: number; readonly note?: string } {
   if (fewer >= n) return { steps: scaled(plan, n) }
   const some = scaled(plan, fewer)

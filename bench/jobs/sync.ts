@@ -73,7 +73,7 @@ function sync(map: MapShape<unknown>, plan: Plan, take: Take, countsBytes: boole
       ? map.setAll(source, { keys: numbers.map(keyOf), values: numbers })
       : numbers.reduce((doc: unknown, number) => map.set(doc, keyOf(number), number), source)
   let id = 1
-  // Fresh for each sample, since histories that grow from sample to sample cost some libraries more than others.
+  // Fresh for each sample, because a growing history would penalize some libraries.
   const pair = (): { source: unknown; target: unknown } => {
     const source = write(decode(stored, id++), [size])
     const target = fork?.(source, id++) ?? decode(stored, id++)

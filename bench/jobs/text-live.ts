@@ -1,6 +1,4 @@
-/**
- * The job in which two replicas edit a text at the same time and hear of each other as they did when it was recorded.
- */
+/** Two replicas edit a text concurrently, and receive each other's edits in the recorded order. */
 import type { TextShape } from '../peers/peer'
 import { type LiveTrace, liveTrace } from '../traces'
 import { affordableShare } from './affordable'
@@ -27,7 +25,7 @@ export const textLive: Job = {
   goals: [],
   run({ text }, plan) {
     const { edit, apply } = text ?? {}
-    // A part of a live session would end in a text that the recording does not tell.
+    // The recording has only the final text, so a partial replay could not be checked.
     const all = plan.scale === 1 ? liveTrace('friendsforever') : undefined
     if (text === undefined || edit === undefined || apply === undefined || all === undefined) return
     const { ms: live, docs, updates, end } = asRecorded(text, all)

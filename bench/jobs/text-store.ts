@@ -1,6 +1,4 @@
-/**
- * Jobs on the text at the end of a recorded session: its bytes, how fast it is open again, and what it holds in memory.
- */
+/** Jobs on the final text of a recorded session: its size, loading time and memory. */
 import type { TextShape } from '../peers/peer'
 import type { Trace } from '../traces'
 import { atMost, only, ratio } from './goal'
@@ -70,7 +68,7 @@ function opening(text: TextShape<unknown>, stored: Uint8Array, all: Trace, edits
 
 const every = 100
 const samples = 3
-/** After a replay that takes longer, in ms, no more follow. */
+/** A replay that takes more milliseconds than this is not repeated. */
 const tooSlow = 2_500
 
 export const textHeap: Job = {
@@ -97,15 +95,14 @@ export const textHeap: Job = {
 
 /** The median growth of the memory, with every `nth` version kept beside the last. */
 function held(text: TextShape<unknown>, trace: Trace, nth: number) {
-  // What the first replay leaves, such as compiled code, is not of the text. Slow libraries are measured in it all the
-  // same.
+  // The first replay also allocates compiled code, so it counts only for libraries too slow to repeat.
   const first = grown(text, trace, nth)
   if (first.ms > tooSlow) return { ...first, note: '1 sample' }
   const growths = Array.from({ length: samples }, () => grown(text, trace, nth).bytes)
   return { ...first, bytes: median(growths), note: undefined }
 }
 
-/** A function of its own, so that nothing of one replay is in reach in the next. */
+/** A separate function, so that one replay's objects are unreachable in the next. */
 function grown(text: TextShape<unknown>, { patches, end }: Trace, nth: number) {
   const kept: unknown[] = []
   const before = memory()

@@ -8,12 +8,9 @@ import { noteOf, textJob } from './text'
 
 const edits = 6_000
 const larger = 4
-/** What all have before they part. */
+/** The common text before the replicas diverge. */
 const base = 'The replicas share a line of one hundred characters, which one of them typed before they went apart.'
-/**
- * A library that takes longer than this, in ms, is not asked for four times as many edits; nor one whose samples take
- * this together.
- */
+/** A library skips the next larger size if one run, or all its samples together, took more milliseconds than this. */
 const tooSlow = 1_000
 const tooSlowTogether = 5_000
 
@@ -78,7 +75,7 @@ function atPlaces(text: TextShape<unknown>, writers: number, count: number): Mea
     )
     const startMs = performance.now()
     const first = merging(text, writers, some, index)
-    // What grows faster than the edits is flattered by this.
+    // Linear extrapolation flatters a library with superlinear cost.
     values[id] = (first * count) / some
     if (some < count) notes.push(`${title}: ${some} of ${count} edits, scaled`)
     if (some < count || first > tooSlow || performance.now() - startMs > tooSlowTogether) continue
@@ -93,7 +90,7 @@ function merging(text: TextShape<unknown>, writers: number, count: number, index
     prepare: () => apartFrom(text, writers, count, index),
     work: group => mergeAll(text, group),
     check(group) {
-      // Another replica that has merged all in another order, or in the same one from another point of view.
+      // The expected text comes from another replica, which merged the edits in its own order.
       wanted ??= text.view(writers === 2 ? group.docs[1] : mergeAfterEachOther(text, group))
       const found = text.view(group.docs[0])
       expectEqual(found.length, base.length + writers * count, 'the length of the merged text')
@@ -146,7 +143,7 @@ function mergeInTurn({ apply }: TextShape<unknown>, { docs, updates }: Group): G
   return { docs: [doc, ...docs.slice(1)], updates }
 }
 
-/** The last writer, who takes all of one other after all of another. */
+/** Returns the last writer's replica after it has merged the other writers one at a time. */
 function mergeAfterEachOther({ apply }: TextShape<unknown>, { docs, updates }: Group): unknown {
   return updates
     .slice(0, -1)

@@ -1,11 +1,11 @@
-/** Jobs that replay recorded edits of a text: here, and at a replica that receives them. */
+/** Jobs that replay recorded text edits, locally and on a receiving replica. */
 import type { Patch, TextShape } from '../peers/peer'
 import { part, type Sequential, sequential, type Trace, trace } from '../traces'
 import { affordableShare } from './affordable'
 import { only, ratio } from './goal'
 import { type Column, expectEqual, type Job, type Measured, needs, type Plan, steps, type Timed, timed } from './job'
 
-/** What all jobs on texts have in common. */
+/** The properties that all text jobs share. */
 export const textJob = {
   shape: 'text',
   group: 'text',
@@ -124,8 +124,8 @@ export const textReceive: Job = {
 }
 
 /**
- * The updates of so many edits, and the one of all. A function of its own, so that the replica is not in memory when
- * they are applied.
+ * Returns the updates of the first edits, and one update with all edits. A separate function, so that the source
+ * replica is not in memory when they are applied.
  */
 function sent(
   text: TextShape<unknown>,
@@ -135,12 +135,12 @@ function sent(
 ) {
   const updates: Uint8Array[] = []
   const doc = replay(text, text.create(1), patches.slice(0, count), update => updates.push(update))
-  // The rest, if there is any, in one transaction: only the update of all is made of it.
+  // The remaining edits are needed only for the combined update, so one transaction is enough.
   const whole = count < patches.length ? text.spliceAll(doc, patches.slice(count)) : doc
   return { updates, update: since(whole, text.create(2)) }
 }
 
-/** Replays patches, a transaction each, and gives each update away where someone takes it. */
+/** Replays patches in one transaction each, and passes each update to the optional callback. */
 export function replay(
   text: TextShape<unknown>,
   empty: unknown,
@@ -157,14 +157,14 @@ export function replay(
 
 export const alone = (text: TextShape<unknown>): unknown => (text.createAlone ?? text.create)(1)
 
-/** Fails the job when the text is not what the trace says. */
+/** Fails the job if the text differs from the trace's final text. */
 export function expectText(text: TextShape<unknown>, doc: unknown, end: string): void {
   const found = text.view(doc)
   expectEqual(found.length, end.length, 'the length of the text')
   if (!text.idsOnly && found !== end) throw new Error('The text is not that of the trace.')
 }
 
-/** The trace that most jobs replay, or what stands in for it. */
+/** The trace that most jobs replay, or its synthetic substitute. */
 export const paperTrace = (plan: Plan): Trace => trace('automerge-paper', plan.scale) as Trace
 
 export function noteOf(notes: readonly (string | undefined)[]): { readonly note?: string } {
@@ -172,7 +172,7 @@ export function noteOf(notes: readonly (string | undefined)[]): { readonly note?
   return note === '' ? {} : { note }
 }
 
-/** Says so where it is not all of a trace. */
+/** Returns a note if only a part of a trace was replayed. */
 function partNote(name: Sequential, some: Trace, all: Trace): string | undefined {
   const counts = [some, all].map(({ patches }) => patches.length.toLocaleString('en'))
   return some === all ? undefined : `${counts.join(' of ')} ${name} edits, scaled`

@@ -1,6 +1,4 @@
-/**
- * What a letter takes as a picture: clients to the right; its latency upwards, and beside it the time of the server.
- */
+/** Charts the latency and server time of a keystroke against the number of clients. */
 import { type Axis, type Curve, chartSvg, type Point } from '../store/chart'
 import { loadPeers } from './peers'
 import type { Measured } from './tables'

@@ -1,16 +1,16 @@
-/** What a process with many clients can be told. */
+/** The commands of a process that runs many clients. */
 import { createHash } from 'node:crypto'
 import type { Seen } from '../store/actions'
 import { nowMs, pause, turn } from '../store/clock'
 import type { Due } from '../store/latency'
 import type { LoadClient, LoadLibrary } from './peer'
 
-/** So many connect at once. */
+/** The number of concurrent connection attempts. */
 const together = 20
 
 export interface Connecting {
   readonly url: string
-  /** The documents; client `i` takes number `i`, and all the last one where there are fewer. */
+  /** The documents. Client `i` opens number `i`, or the last one if there are fewer. */
   readonly names: readonly string[]
   /** The number of the first client, which no other client of the document has. */
   readonly first: number
@@ -36,7 +36,7 @@ export function clientActions(library: LoadLibrary) {
       }
       return startMs
     },
-    /** When all have a text and a map of this size; undefined if not in time. */
+    /** Returns the time at which all have a text and a map of this size, or undefined on a timeout. */
     async untilAll(length: number, size: number, limitMs: number) {
       const end = nowMs() + limitMs
       const waiting = new Set(clients)
@@ -54,7 +54,7 @@ export function clientActions(library: LoadLibrary) {
     digests: () => [...new Set(clients.map(client => createHash('sha256').update(client.text()).digest('hex')))],
 
     length: (client: number) => at(client).length(),
-    /** These clients note from now on when they see which length of the text. */
+    /** Makes these clients record when they see each length of the text. */
     watch(watchers: readonly number[]) {
       seen = watchers.map(() => ({ counts: [], times: [] }))
       for (const [i, watcher] of watchers.entries()) {
@@ -68,7 +68,7 @@ export function clientActions(library: LoadLibrary) {
     },
     watched: (): readonly Seen[] =>
       seen.map(({ counts, times }) => ({ counts: Float64Array.from(counts), times: Float64Array.from(times) })),
-    /** These clients type in turn, each so many letters a second; returns when each letter was due. */
+    /** Makes these clients take turns typing, each at `rate` characters per second. Returns when each was due. */
     async type(typers: readonly number[], rate: number, seconds: number): Promise<readonly Due[]> {
       const before = at(typers[0] as number).length()
       const perSecond = rate * typers.length

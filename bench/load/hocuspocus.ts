@@ -12,7 +12,7 @@ export const serve: LoadLibrary['serve'] = async (server, names, content) => {
     onLoadDocument: async ({ document }) => fill(document, content),
   })
   new WebSocketServer({ server }).on('connection', (socket, request) => hocuspocus.handleConnection(socket, request))
-  // In memory before the first client comes, as with the others.
+  // Load the documents before the first client connects, as the other servers do.
   for (const name of names) await hocuspocus.openDirectConnection(name)
 }
 
@@ -21,7 +21,7 @@ export const connect: LoadLibrary['connect'] = async (url, name) => clientOf(con
 /** A document that is connected without awareness. */
 export function connectDoc(url: string, name: string) {
   const document = new Y.Doc()
-  // Without awareness a client hears nothing at rest, and would connect again every 30 s.
+  // Without awareness, an idle client receives nothing and would reconnect every 30 s.
   const messageReconnectTimeout = 1e9
   const websocketProvider = new HocuspocusProviderWebsocket({
     url,

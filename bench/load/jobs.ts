@@ -1,4 +1,4 @@
-/** The other jobs: clients that come together, many documents, several servers, and strong data. */
+/** Jobs on connection bursts, many documents, several servers and strong data. */
 import { startServers } from '../../scripts/servers/start'
 import { pause } from '../store/clock'
 import type { Figures, Run } from '../store/jobs'
@@ -7,10 +7,10 @@ import type { Content } from './peer'
 import { during, expectAll, expectSame, restMs, withRoles } from './processes'
 
 const names = ['document']
-/** In this time all servers exchange a sign of life with each client, once. */
+/** Every server exchanges one heartbeat with each client in this time. */
 const signsMs = 30_000
 
-/** So many clients without data come within two seconds to a document that has some. */
+/** Empty clients connect to a filled document within two seconds. */
 export const join =
   (clientCount: number, content: Content) =>
   (run: Run): Promise<Figures> =>

@@ -1,8 +1,8 @@
-/** What each server and its clients do under load: one text and one map of numbers to a document, over WebSockets. */
+/** The adapter interface for load tests: documents with one text and one map of numbers, over WebSockets. */
 import type { Server } from 'node:http'
 import { below, random } from '../random'
 
-/** What a document has in it before clients come. */
+/** The content of a document before clients connect. */
 export interface Content {
   /** The length of the text. */
   readonly letters: number
@@ -30,7 +30,7 @@ export interface LoadLibrary {
 export interface LoadPeer {
   readonly name: string
   readonly title: string
-  /** What it is made of: packages in bench/package.json. */
+  /** Its packages in bench/package.json. */
   readonly packages: readonly string[]
   readonly about: string
   /** It only forwards what clients send: no document at the server, and no order that all agree on. */

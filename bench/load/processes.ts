@@ -7,7 +7,7 @@ import type { registerClientActions, registerServerActions } from './register'
 import type { relayServerActions } from './relay-server'
 import type { serverActions, Usage, usageActions } from './server'
 
-/** What a process can be, see `side.ts`. */
+/** The roles of a process, see `side.ts`. */
 interface Roles {
   readonly server: ReturnType<typeof serverActions>
   readonly clients: ReturnType<typeof clientActions>
@@ -20,9 +20,9 @@ type Children<All extends readonly Role[]> = { -readonly [I in keyof All]: Child
 export type Server = Child<Roles['server']>
 export type Clients = Child<Roles['clients']>
 
-/** What ends a wait that a server does not end. */
+/** The timeout for waiting on a server. */
 const limitMs = 40_000
-/** After this, clients that acknowledge some time later have done so, and connections are at rest. */
+/** After this time, delayed acknowledgements have been sent and connections are idle. */
 export const restMs = 1200
 
 /** Runs `work` with a new process for each role, and ends them. */
@@ -37,7 +37,7 @@ export function withRoles<const All extends readonly Role[], R>(
   return withStarted(starting, work as never)
 }
 
-/** What the server uses in the meantime. */
+/** Measures the server's resource use during some work. */
 export async function during(
   server: Pick<Child<ReturnType<typeof usageActions>>, 'call'>,
   work: () => Promise<unknown>,
@@ -52,7 +52,7 @@ export async function during(
   }
 }
 
-/** When all clients have so much; throws if not in time. */
+/** Returns the time at which all clients have this content. Throws on a timeout. */
 export async function expectAll(all: readonly Clients[], { letters, rows }: Content): Promise<number> {
   const times = await Promise.all(all.map(clients => clients.call('untilAll', letters, rows, limitMs)))
   if (times.some(time => time === undefined))

@@ -11,7 +11,7 @@ const stock = 1_000_000_000
 const schema = { stock: strong(register(stock)) }
 const deadline = { deadline: '5s' } as const
 
-/** What became of the updates of one client. */
+/** The outcomes of one client's updates. */
 export interface Updates {
   ok: number
   failed: number
@@ -45,7 +45,7 @@ export function registerClientActions() {
       for (let id = 0; id < count; id++) stores.push(await connected(url, id))
       await read()
     },
-    /** Each client updates one after the other for so long, in steps of `everyMs` or at once. */
+    /** Each client updates sequentially for `ms`, at intervals of `everyMs` or without pauses. */
     async update(ms: number, everyMs: number) {
       const before = await read()
       const startMs = nowMs()

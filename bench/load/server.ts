@@ -1,4 +1,4 @@
-/** What the process of a server can be told. */
+/** The commands of a server process. */
 import { nowMs, watchLoop } from '../store/clock'
 import { type Wire, wire } from '../store/wire'
 import type { Content, LoadLibrary } from './peer'
@@ -8,7 +8,7 @@ export interface Usage {
   readonly atMs: number
   /** Processor time. */
   readonly cpuMs: number
-  /** Both ways. */
+  /** In both directions. */
   readonly bytes: number
 }
 
@@ -23,7 +23,7 @@ export function serverActions(library: LoadLibrary) {
   }
 }
 
-/** What any process can be asked about itself. */
+/** The commands that report a process's own resource use. */
 export function usageActions(net: Wire) {
   let stopWatching = () => ({ ms: 0, wallMs: 0 })
   return {
@@ -38,7 +38,7 @@ export function usageActions(net: Wire) {
       const { heapUsed, external } = process.memoryUsage()
       return heapUsed + external
     },
-    /** Only where it is asked for: its timer takes some percent of a core. */
+    /** Optional, because its timer takes a few percent of a core. */
     watch() {
       stopWatching = watchLoop()
     },

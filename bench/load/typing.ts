@@ -5,14 +5,14 @@ import { latencies, quantiles } from '../store/latency'
 import { type Clients, during, expectAll, expectSame, restMs, type Server, withRoles } from './processes'
 
 const names = ['document']
-/** Clients that type or are watched: in a process of their own, since one with a thousand clients is late itself. */
+/** Typing and observed clients get their own process, because one with a thousand clients adds latency itself. */
 const observers = 20
 const typers = Array.from({ length: observers / 2 }, (_, i) => 2 * i)
 const watchers = typers.map(typer => typer + 1)
-/** Letters a second of each. */
+/** Characters per second for each typist. */
 const rate = 10
 
-/** While one types, and while ten do. */
+/** Measures with one typist, and with ten. */
 export const typing =
   (clients: number) =>
   (run: Run): Promise<Figures> =>
@@ -20,7 +20,7 @@ export const typing =
       const count = Math.max(2 * observers, Math.round(clients * run.scale))
       const port = await server.call('serve', names, { letters: 0, rows: 0 })
       await connectMixed(`ws://127.0.0.1:${port}`, count, few, many)
-      // Comes when all are connected.
+      // This character has arrived everywhere once all clients are connected.
       await few.call('type', [0], 1, 1)
       await expectAll([few, many], { letters: 1, rows: 0 })
       await pause(restMs)
@@ -79,7 +79,7 @@ async function warmUp({ few, many }: All, typers: readonly number[]): Promise<vo
   await expectAll([few, many], { letters: due.at(-1)?.count as number, rows: 0 })
 }
 
-/** What it takes until all have what these type. */
+/** Measures until all clients have received the typed text. */
 async function whileTyping({ server, few, many, count }: All, typers: readonly number[], seconds: number) {
   await few.call('watch', watchers)
   let due: Awaited<ReturnType<typeof few.call<'type'>>> = []

@@ -24,7 +24,7 @@ export function connectDoc(url: string, name: string) {
   awareness.setLocalState(null)
   const options = { WebSocketPolyfill: WebSocket as never, disableBc: true, awareness }
   const provider = new WebsocketProvider(url, name, doc, options)
-  // Without awareness a client hears nothing at rest, and would connect again every 30 s.
+  // Without awareness, an idle client receives nothing and would reconnect every 30 s.
   clearInterval(provider._checkInterval)
   return { doc, provider }
 }

@@ -19,7 +19,7 @@ export const text: TextShape<Doc> = {
   decode: (bytes, id) => A.load(bytes, idHex(id)),
   edit: doc => A.getLastLocalChange(doc) ?? new Uint8Array(),
   apply: (target, update) => A.applyChanges(target, [update])[0],
-  // The heads that the source does not know stand for changes that it lacks: then all is sent.
+  // If the target has heads that the source does not know, send everything.
   since: (source, target) =>
     A.hasHeads(source, A.getHeads(target)) ? A.saveSince(source, A.getHeads(target)) : A.save(source),
   applySince: (target, update) => A.loadIncremental(target, update),

@@ -17,7 +17,7 @@ function replicated(create: (id: number) => Rows, view: (doc: Rows) => unknown):
     decode: (bytes, id) => A.load(bytes, actor(id)),
     fork: (doc, id) => A.clone(doc, actor(id)),
     edit: doc => A.getLastLocalChange(doc) ?? new Uint8Array(),
-    // The heads that the source does not know stand for changes that it lacks: then all is sent.
+    // If the target has heads that the source does not know, send everything.
     since: (source, target) =>
       A.hasHeads(source, A.getHeads(target)) ? A.saveSince(source, A.getHeads(target)) : A.save(source),
     apply: (target, update) => A.loadIncremental(target, update),

@@ -11,7 +11,7 @@ const piece = 10_000
 
 function replace(text: CText, index: number, count: number, inserted: string): void {
   if (count > 0) text.delete(index, count)
-  // In pieces, since it hands the characters on as arguments, of which JavaScript takes some ten thousands.
+  // Collabs spreads the characters as arguments, and JavaScript allows only some ten thousand.
   for (let at = 0; at < inserted.length; at += piece) text.insert(index + at, inserted.slice(at, at + piece))
 }
 

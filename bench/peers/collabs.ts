@@ -53,7 +53,7 @@ export function replicated<C extends Collab>(
       for (const [sender, count] of source.runtime.vectorClock()) {
         for (let number = (seen.get(sender) ?? 0) + 1; number <= count; number++) {
           const message = source.log.get(sender)?.get(number)
-          // What came by a saved state is not in the log.
+          // Changes loaded from a saved state are not in the log.
           if (message === undefined) return frame(saved, [source.runtime.save()])
           lacking.push(message)
         }
@@ -66,7 +66,7 @@ export function replicated<C extends Collab>(
       else target.runtime.batchRemoteUpdates(() => parts.forEach(part => target.runtime.receive(part)))
       return target
     },
-    // It holds back what comes too early, but what a loaded replica writes does not name all that was loaded.
+    // Collabs buffers early messages, but the writes of a loaded replica do not list all their dependencies.
     causalOrder: true,
   } satisfies Replicated<Doc<C>>
 }

@@ -1,7 +1,7 @@
 /** Replica ids as long as the random ones of an application, since their bytes count in updates and snapshots. */
 import { random } from '../random'
 
-/** A whole number of 32 bits, another one for each `id`. */
+/** A 32-bit integer that differs for each `id`. */
 export const id32 = (id: number): number => Math.floor(random(id)() * 0x1_0000_0000)
 
 /** One of 52 bits, not below 2 ** 20. */
@@ -14,5 +14,5 @@ export const idHex = (id: number): string =>
     .toString(16)
     .padStart(8, '0')
 
-/** The same 64 bits as text that is as short as 64 letters, digits and signs allow: eleven of them. */
+/** The same 64 bits as 11 characters of base64url. */
 export const idText = (id: number): string => Buffer.from(idHex(id), 'hex').toString('base64url')

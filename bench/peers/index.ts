@@ -1,4 +1,4 @@
-/** Who takes part: every adapter with its names, and what kind of library it is. */
+/** The list of adapters, with their titles and kinds. */
 import type { Library } from './peer'
 
 export const shapes = ['map', 'set', 'counter', 'text', 'list'] as const
@@ -6,14 +6,14 @@ export type Shape = (typeof shapes)[number]
 
 export interface Peer {
   readonly name: string
-  /** What the tables call it; by shape where that differs. */
+  /** Its name in the tables. `titles` overrides it for some data types. */
   readonly title: string
   readonly titles?: Partial<Readonly<Record<Shape, string>>>
-  /** `ours`; another CRDT; or no CRDT, for scale. */
+  /** Meldkit, another CRDT library, or a non-CRDT baseline. */
   readonly kind: 'ours' | 'crdt' | 'scale'
   readonly package?: string
   readonly wasm?: true
-  /** The jobs it takes part in, if not all that it has the means for. */
+  /** The jobs that it runs. Default: all that it supports. */
   readonly jobs?: readonly string[]
   /** A layer below a public type. Other libraries are not compared with it. */
   readonly internal?: true
@@ -116,5 +116,4 @@ export const peers: readonly Peer[] = [
   },
 ]
 
-/** What a peer is called in the table of a job on `shape`. */
 export const titleOf = ({ title, titles }: Peer, shape: Shape): string => titles?.[shape] ?? title

@@ -1,2 +1,2 @@
-/** Meldkit's map between processes: replicas that were decoded, and know of each other only what was seen. */
+/** Meldkit's map as between processes: decoded replicas that know only each other's versions. */
 export { mapApart as map } from './meldkit-lww-map'

@@ -1,4 +1,4 @@
-/** The layer below Meldkit's text, through its own functions: what the verbs add is the difference. */
+/** The sequence layer below Meldkit's text, called directly. The difference is the overhead of the public API. */
 import { replicaId } from 'meldkit'
 import { deleteAt, type Editor, edit, finish, insertAt } from '../../src/types/sequences/editor'
 import { emptyState } from '../../src/types/sequences/state'

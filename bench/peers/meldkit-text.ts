@@ -1,6 +1,6 @@
 /**
- * Meldkit's text and its list of structs. A document is the newest replica with its newest delta, and the streams of
- * its connections: one to all others, and one from each other replica.
+ * Meldkit's text and its list of structs. A document is the newest replica and delta, with one outgoing stream and an
+ * incoming stream from each other replica.
  */
 import {
   change,
@@ -73,7 +73,7 @@ const overStreams: TextShape<Doc> = {
   encode: ({ now }) => encode(Note, now),
   encodeShort: ({ now }) => encode(Note, now, { history: false }),
   decode: (bytes, id) => docOf(id, replica(Note, idText(id), decode(Note, bytes))),
-  // The byte in front stands for the connection: whose stream this is.
+  // The first byte identifies the sender's stream, as a connection would.
   edit({ id, delta, connections }) {
     const [bytes, next] = encodeNext(Note, connections.out, delta)
     connections.out = next

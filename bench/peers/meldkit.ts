@@ -39,7 +39,7 @@ export function replicated<T extends AnyCrdt>(type: T, show: (value: Value<T>) =
   }
 }
 
-/** A map type as a contestant. */
+/** Returns the adapter for a map type. */
 export function mapShape<T extends AnyCrdt>(
   type: T,
   set: (edit: Edit<T>, key: string, value: number) => void,
@@ -62,7 +62,7 @@ export function mapShape<T extends AnyCrdt>(
   }
 }
 
-/** The same replicas as they are between processes: no structure in common, and known only by what they have seen. */
+/** Makes replicas behave as in separate processes: they share no structure, and know only each other's versions. */
 export function apart<T extends AnyCrdt>(type: T, shape: MapShape<Doc<T>>): MapShape<Doc<T>> {
   const { fork: _, ...rest } = shape
   return { ...rest, since: ([source], [target]) => encode(type, changesSince(type, source, target.seen).delta) }

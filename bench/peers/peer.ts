@@ -1,7 +1,7 @@
 /**
- * What a library has to offer to be measured: one small adapter per library, on the level at which its users call it.
+ * The adapter interface. Each library has one small adapter, which calls the API that its users would.
  *
- * Libraries that change documents in place return the same document; persistent ones return the next.
+ * Mutable libraries return the same document, and persistent ones return the next version.
  */
 
 /** A document type of a library: how its replicas are made, read, sent and merged. */
@@ -13,17 +13,17 @@ export interface Replicated<Doc> {
   /** The whole document as one stores or sends it. */
   encode?(doc: Doc): Uint8Array
   decode?(bytes: Uint8Array, id: number): Doc
-  /** Another replica with the same history, where the library has a shorter way than the bytes. */
+  /** Copies a replica, if the library can do that faster than by encoding. */
   fork?(doc: Doc, id: number): Doc
-  /** The newest edit of this replica, as its update for all others. */
+  /** Returns the update for this replica's newest edit. */
   edit?(doc: Doc): Uint8Array
-  /** What `target` lacks of `source`, after the target has said what it has. */
+  /** Returns the changes of `source` that `target` lacks, given the target's version. */
   since?(source: Doc, target: Doc): Uint8Array
-  /** What the target has to send first, where that grows with the document. */
+  /** Returns the size of the target's sync request, if that grows with the document. */
   requestBytes?(target: Doc): number
-  /** Merges an update: an edit, or what was lacking. */
+  /** Merges the result of `edit` or `since`. */
   apply?(target: Doc, update: Uint8Array): Doc
-  /** Merges what `since` gives, where that is of another format than the updates of edits. */
+  /** Merges the result of `since`, if its format differs from that of `edit`. */
   applySince?(target: Doc, update: Uint8Array): Doc
   /** Merges a whole replica of the same process, where the library can do so without bytes. */
   merge?(target: Doc, source: Doc): Doc
@@ -43,7 +43,7 @@ export interface MapShape<Doc> extends Replicated<Doc> {
   delete?(doc: Doc, key: string): Doc
   /** Sets one entry by assignment to a draft of the plain value. */
   draft?(doc: Doc, key: string, value: number): Doc
-  /** A value that stays as it is while the document goes on. */
+  /** Returns a value that later edits do not change. */
   snapshot?(doc: Doc): unknown
   read?(snapshot: unknown, key: string): unknown
 }
@@ -69,9 +69,9 @@ export interface CounterShape<Doc> extends Replicated<Doc> {
 /** Replaces `count` UTF-16 units at `index` by `text`. */
 export type Patch = readonly [index: number, count: number, text: string]
 
-/** A text that replicas edit. A replica from `create` or `decode` has the update of its newest edit at hand. */
+/** A replicated text. A replica from `create` or `decode` can return the update of its newest edit. */
 export interface TextShape<Doc> extends Replicated<Doc> {
-  /** A replica that nobody listens to, where it is listening that costs. */
+  /** Creates a replica without an update listener, if listening has a cost. */
   createAlone?(id: number): Doc
   /** One transaction of one patch. */
   splice(doc: Doc, index: number, count: number, text: string): Doc
@@ -80,15 +80,15 @@ export interface TextShape<Doc> extends Replicated<Doc> {
   view(doc: Doc): string
   /** The whole document in the densest format that the library has, where that is not what `encode` gives. */
   encodeDense?(doc: Doc): Uint8Array
-  /** A snapshot without deleted text and history, where the library has such a one beside. */
+  /** Encodes a snapshot without deleted text and history, if the library offers one. */
   encodeShort?(doc: Doc): Uint8Array
-  /** The same with updates that each stand alone, where `edit` and `apply` are the two ends of a stream. */
+  /** A variant with self-contained updates, if `edit` and `apply` are the two ends of a stream. */
   readonly standingAlone?: TextShape<Doc>
   /** Every version stays readable, so that one may keep them. */
   readonly persistent?: true
-  /** It keeps the ids of the characters and leaves the characters to others, so that only lengths can be checked. */
+  /** True if it stores only the ids of characters, so that only lengths can be checked. */
   readonly idsOnly?: true
-  /** What a reader has to know about all figures of this text. */
+  /** A note for all figures of this text. */
   readonly note?: string
 }
 
@@ -100,13 +100,13 @@ export interface ListShape<Doc> {
   set(doc: Doc, index: number, n: number): Doc
   /** The same by assignment to a draft of the plain value. */
   draft?(doc: Doc, index: number, n: number): Doc
-  /** A value of the whole list that stays as it is while the document goes on. */
+  /** Returns a value of the whole list that later edits do not change. */
   snapshot(doc: Doc): unknown
   /** `n` of one object. */
   read(snapshot: unknown, index: number): unknown
 }
 
-/** What an adapter's file exports. Methods are bivariant, so that the document's type can be forgotten here. */
+/** The exports of an adapter. Methods are bivariant, so the document's type can be erased here. */
 export interface Library {
   readonly map?: MapShape<unknown>
   readonly set?: SetShape<unknown>
@@ -120,7 +120,7 @@ export function jsonBytes(value: unknown): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value))
 }
 
-/** The other way. */
+/** The inverse of `jsonBytes`. */
 export function parseBytes<T>(bytes: Uint8Array): T {
   return JSON.parse(new TextDecoder().decode(bytes)) as T
 }

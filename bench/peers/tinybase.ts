@@ -50,7 +50,7 @@ export const set: SetShape<MergeableStore> = {
   size: store => store.getValueIds().length,
 }
 
-/** A table whose row ids are the places. */
+/** A table whose row ids are the list indexes. */
 export const list: ListShape<MergeableStore> = {
   filled: count =>
     create(0).setTable(

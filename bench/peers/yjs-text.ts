@@ -38,7 +38,7 @@ export const text: TextShape<Doc> = {
   createAlone,
   view: ({ text }) => text.toString(),
   splice(doc, index, count, inserted) {
-    // An edit outside of a transaction is one.
+    // A single operation is a transaction already.
     if (count > 0 && inserted !== '') doc.doc.transact(() => replace(doc.text, index, count, inserted))
     else replace(doc.text, index, count, inserted)
     return doc

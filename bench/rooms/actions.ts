@@ -1,4 +1,4 @@
-/** What the process of a server, and that of its clients, can be told. */
+/** The commands of the server process and of the client process. */
 import { usageActions } from '../load/server'
 import { nowMs, pause, turn } from '../store/clock'
 import { wire } from '../store/wire'
@@ -25,7 +25,7 @@ export function serverActions(library: RoomLibrary) {
   }
 }
 
-/** So many clients connect at once. */
+/** The number of concurrent connection attempts. */
 const together = 50
 
 export function clientActions(library: RoomLibrary) {

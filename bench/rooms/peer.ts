@@ -1,6 +1,6 @@
 /**
- * What each server does in this benchmark: it loads a document when a client asks for it, and saves and unloads it
- * after the last.
+ * The adapter interface: a server loads a document for its first client, and saves and unloads it after the last one
+ * leaves.
  */
 import type { Server } from 'node:http'
 

@@ -1,10 +1,10 @@
-/** What a process of a measurement can be told to do; `side.ts` does it, `children.ts` asks for it. */
+/** The commands of a measured process. `children.ts` sends them, and `side.ts` runs them. */
 import { createHash } from 'node:crypto'
 import { nowMs, pause, turn, watchLoop } from './clock'
 import { keyOf, type Place, type Replica, type StoreLibrary } from './peer'
 import { wire } from './wire'
 
-/** When the counter was seen with which value, in pairs. */
+/** The observed values of the counter and their times, as parallel arrays. */
 export interface Seen {
   readonly counts: Float64Array
   readonly times: Float64Array
@@ -61,7 +61,7 @@ export function actionsOf(library: StoreLibrary) {
       const cpu = process.cpuUsage()
       for (let i = 1; i <= times; i++) {
         replica.increment(1)
-        // Subscribers of some are told in a microtask; disks and timers get a turn now and then.
+        // Some libraries call subscribers in a microtask. Disks and timers also need the event loop now and then.
         if (i % 100 === 0) await turn()
         else await null
       }
@@ -71,7 +71,7 @@ export function actionsOf(library: StoreLibrary) {
       return { wall: (wall * 1000) / times, cpu: (user + system) / times, calls }
     },
 
-    /** Changes the counter for so long, as fast as it can be changed; gives how often, and since when. */
+    /** Changes the counter at full speed for `ms`. Returns the count and the start time. */
     async produce(ms: number) {
       const startMs = nowMs()
       let made = 0
@@ -119,7 +119,7 @@ export function actionsOf(library: StoreLibrary) {
     },
 
     count: () => replica.count(),
-    /** Notes when the counter is seen with which value, from now on. */
+    /** Starts recording the counter's values and their times. */
     record() {
       const note = (): void => {
         counts.push(replica.count())
@@ -132,17 +132,17 @@ export function actionsOf(library: StoreLibrary) {
       replica.onCount(note)
     },
     recorded: (): Seen => ({ counts: Float64Array.from(counts), times: Float64Array.from(times) }),
-    /** When the counter was first seen with this value or more; undefined if not in time. */
+    /** Returns the time at which the counter first reached a value, or undefined on a timeout. */
     untilCount: (value: number, limitMs: number) => until(() => replica.count() >= value, limitMs, 1),
 
     fill: (n: number) => replica.fill(n),
     put(from: number, n: number, value: number) {
       for (let i = 0; i < n; i++) replica.put(keyOf(from + i * 997), value)
     },
-    /** When the map was first seen with so many entries and these of `put` in it. */
+    /** Returns the time at which the map first had this size and the entries of `put`. */
     untilMap(size: number, put: readonly [from: number, n: number, value: number] | undefined, limitMs: number) {
       const keys = put === undefined ? [] : Array.from({ length: put[1] }, (_, i) => keyOf(put[0] + i * 997))
-      // The map is looked at when it has changed; to count an object costs milliseconds.
+      // Check the map only after a change, because counting an object's keys takes milliseconds.
       let isNew = true
       replica.onMap(() => {
         isNew = true

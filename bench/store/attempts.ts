@@ -3,7 +3,7 @@ import { type Random, shuffled } from '../random'
 import { medians } from './figures'
 import type { Figures } from './jobs'
 
-/** By name the medians of so many rounds, each in a new order, of all that did not fail. */
+/** Runs rounds in changing order. Returns the medians of each product that did not fail. */
 export async function inRounds<P extends { readonly name: string }>(
   rounds: number,
   peers: readonly P[],
@@ -58,7 +58,7 @@ export async function idleTogether<P extends { readonly name: string }>(
   return new Map(all.flatMap(([name, figures]) => (figures === undefined ? [] : [[name, figures] as const])))
 }
 
-/** Runs one job, and tells whoever watches a long run what it found; undefined if it failed. */
+/** Runs one job, and prints its figures as progress. Returns undefined if it failed. */
 export async function attempt(what: string, job: () => Promise<Figures>): Promise<Figures | undefined> {
   const startMs = performance.now()
   const seconds = () => `${((performance.now() - startMs) / 1000).toFixed(1)} s`

@@ -1,7 +1,4 @@
-/**
- * Charts with powers of ten on both axes, as pictures. A curve is told apart twice: by its colour and by the mark of
- * its points.
- */
+/** Log-log charts as SVG. Each curve has its own color and point marker. */
 
 export interface Axis {
   readonly title: string
@@ -26,16 +23,16 @@ export interface Panel {
 }
 
 export interface Chart {
-  /** For those who do not see it. */
+  /** The text for screen readers. */
   readonly label: string
-  /** Beside each other. */
+  /** Shown side by side. */
   readonly panels: readonly Panel[]
-  /** What the bold and the thin curves are. */
+  /** The legend of the bold and the thin curves. */
   readonly lines: readonly [bold: string, thin: string]
 }
 
 const [height, left, right, top, bottom] = [420, 64, 164, 24, 48]
-/** The curves of all panels take this. */
+/** The total width of all panels. */
 const across = 532
 
 export function chartSvg({ label, panels, lines }: Chart): string {

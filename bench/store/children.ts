@@ -1,10 +1,10 @@
-/** Starts the processes of a measurement, tells them what to do, and ends them. */
+/** Starts the processes of a measurement, sends them commands, and ends them. */
 import { fork } from 'node:child_process'
 import type { Actions } from './actions'
 
 type AnyActions = { readonly [action: string]: (...args: never[]) => unknown }
 
-/** A process and what it can be told. */
+/** A process and its commands. */
 export interface Child<All extends AnyActions = Actions> {
   readonly call: <A extends keyof All & string>(
     action: A,
@@ -26,7 +26,7 @@ export async function startChild<All extends AnyActions = Actions>(
 ): Promise<Child<All>> {
   // For profiles: MELDKIT_BENCH_NODE="--cpu-prof --cpu-prof-dir=.reports/profiles".
   const execArgv = (process.env.MELDKIT_BENCH_NODE ?? '').split(' ').filter(option => option !== '')
-  // Some print what they do; errors are to be seen.
+  // Some libraries log to stdout, so show only errors.
   const child = fork(file, args, {
     serialization: 'advanced',
     execArgv: [...nodeArgs, ...execArgv],

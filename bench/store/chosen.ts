@@ -5,16 +5,16 @@ export interface Choice<P> {
 }
 
 interface All<P> {
-  /** What the jobs are, as in “No job of growth is called …”. */
+  /** The benchmark's name, as in “No job of growth is called …”. */
   readonly of: string
   readonly jobs: readonly string[]
   readonly peers: readonly P[]
-  /** What the products are called together. */
+  /** The noun for its products, in error messages. */
   readonly kind: string
 }
 
 /**
- * The jobs that are called as one of `wanted`, or begin with it and a hyphen, and the products of `--peer`.
+ * Returns the jobs named in `wanted`, also by a prefix before a hyphen, and the products of `--peer`.
  *
  * @throws Error for a name that no job has, and where `--write` would leave something out.
  */

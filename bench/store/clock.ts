@@ -10,15 +10,13 @@ export const pause = (ms: number): Promise<void> => new Promise(resolve => setTi
 
 /** The longest time for which the event loop stood still. */
 export interface Block {
-  /**
-   * By the clock or by the processor time of this process, whichever is less: what other programs took is not in it.
-   */
+  /** The smaller of elapsed and CPU time, which excludes other processes. */
   readonly ms: number
-  /** By the clock alone. */
+  /** The elapsed time. */
   readonly wallMs: number
 }
 
-/** Watches the event loop by a timer of 1 ms; the function given back ends that. */
+/** Watches the event loop with a 1 ms timer. Returns a function that stops and reports. */
 export function watchLoop(): () => Block {
   let last = nowMs()
   let cpu = process.cpuUsage()

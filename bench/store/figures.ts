@@ -11,7 +11,7 @@ export function medians(all: readonly Figures[]): Figures {
   return Object.fromEntries(ids.map(id => [id, median(all.flatMap(figures => figures[id] ?? []))]))
 }
 
-/** With three digits that count, and commas. */
+/** Formats with three significant digits and thousands separators. */
 export function figure(value: number | undefined): string {
   if (value === undefined) return '–'
   if (value >= 100) return Math.round(value).toLocaleString('en')

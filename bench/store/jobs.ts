@@ -1,4 +1,4 @@
-/** What is measured of each store. A job gives figures by name; a figure that is missing was not reached. */
+/** The jobs for stores. Each returns figures by name, and omits those that it did not reach. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,11 +17,11 @@ export interface Run {
 
 export type Figures = Readonly<Record<string, number | undefined>>
 
-/** What ends a wait that a store does not end. */
+/** The timeout for waiting on a store. */
 const limitMs = 60_000
 const missing = 10
 
-/** A server and a client that have met. */
+/** Runs `work` with a connected server and client. */
 async function pair<R>(run: Run, work: (server: Child, client: Child) => Promise<R>): Promise<R> {
   return withChildren(run.file, run.peer, 2, async (...[server, client]) => {
     await meet(server as Child, client as Child)
@@ -32,7 +32,7 @@ async function pair<R>(run: Run, work: (server: Child, client: Child) => Promise
 async function meet(server: Child, client: Child): Promise<void> {
   const { key, port } = await server.call('serve', {}, 0, true)
   await client.call('connect', port, key, {})
-  // Both have heard the other's changes: the connection is up, and both are warm.
+  // Exchange changes in both directions, so that the connection is up and both are warm.
   await server.call('produce', 1)
   const first = await server.call('count')
   await expectCount(client, first, 'the first changes of the server')
@@ -46,7 +46,7 @@ async function expectCount(child: Child, count: number, what: string): Promise<n
   return at
 }
 
-/** Both show the same, and what they were told: waits a moment, since some answers may be under way. */
+/** Checks that both show the expected value. Waits briefly for messages in flight. */
 async function expectSame(a: Child, b: Child, count?: number): Promise<void> {
   for (let i = 0; ; i++) {
     const [one, other] = await Promise.all([a.call('digest'), b.call('digest')])
@@ -74,7 +74,7 @@ export async function convergence(run: Run): Promise<Figures> {
   })
 }
 
-/** A change with a subscriber, nobody connected. */
+/** Times a change with a subscriber and no peers. */
 export async function local({ file, peer, scale }: Run): Promise<Figures> {
   return withChildren(file, peer, 1, async (...[child]) => {
     const alone = child as Child
@@ -86,7 +86,7 @@ export async function local({ file, peer, scale }: Run): Promise<Figures> {
   })
 }
 
-/** As many increments as come over, and the latency of one alone. */
+/** Measures the throughput of replicated increments, and the latency of a single one. */
 export async function replicate(run: Run): Promise<Figures> {
   return pair(run, async (server, client) => {
     const [cold, warm] = [await lone(server, client, run), await lone(server, client, run)]
@@ -151,7 +151,7 @@ export async function firstSync(run: Run): Promise<Figures> {
   })
 }
 
-/** The client misses ten changed entries, and comes back while both processes live. */
+/** The client misses ten changed entries, and reconnects without a restart. */
 export async function reconnect(run: Run): Promise<Figures> {
   return withChildren(run.file, run.peer, 2, async (...children) => {
     const [server, client] = children as [Child, Child]
@@ -173,7 +173,7 @@ export async function reconnect(run: Run): Promise<Figures> {
 async function caughtUp(server: Child, client: Child, size: number): Promise<Figures> {
   const at = await client.call('untilMap', size, [0, missing, 7], limitMs)
   if (at === undefined) throw new Error('The missing entries did not come.')
-  // What follows at once belongs to it: acknowledgements.
+  // Include the acknowledgements that follow.
   await client.call('idle', 100)
   const { received, sent, turns } = await server.call('traffic')
   await expectSame(server, client)
@@ -193,7 +193,7 @@ export async function restart(run: Run): Promise<Figures> {
       await server.call('fill', size)
       await client.call('connect', port, key, place('client'))
       await client.call('untilMap', size, undefined, limitMs)
-      // Stores that save some time later have done so.
+      // Wait for stores that save with a delay.
       await client.call('idle', 2000)
       await client.call('close')
       await server.call('close')

@@ -1,15 +1,14 @@
-/** Latencies from when changes were to be made, and when the counter was seen with them in it. */
+/** Measures latency from each change's scheduled time, which avoids coordinated omission. */
 import type { Seen } from './actions'
 
-/** A change: when it was to be made, and the value of the counter with it. */
+/** A change's scheduled time, and the counter's value after it. */
 export interface Due {
   readonly made: number
   readonly count: number
 }
 
 /**
- * The milliseconds until each change was seen, by the first value that has it in it; infinite for a change that never
- * was.
+ * Returns the milliseconds until an observed value included each change, or infinity if none did.
  *
  * @param due in the order of their values.
  */

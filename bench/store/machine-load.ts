@@ -1,6 +1,6 @@
 import { cpus, loadavg } from 'node:os'
 
-/** Three processes measure at most: much more than that is work of others, which the figures then have in them. */
+/** A benchmark runs at most three processes. A much higher load comes from other programs, and distorts the figures. */
 export function machineLoad(): string {
   const [load = 0] = loadavg()
   const cores = cpus().length

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- store`: Meldkit's store beside those of others, as two processes on one machine. Called by run.mjs,
- * which bundles this and `side.ts`.
+ * `npm run bench -- store`: compares Meldkit's store with other stores, as two processes on one machine. Called by
+ * run.mjs, which bundles this and `side.ts`.
  */
 import { parseArgs } from 'node:util'
 import { random, shuffled } from '../random'
@@ -17,12 +17,12 @@ import { type LoadCurves, loadTable, type Measured, storePage, tableOf } from '.
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: flagsWithCommit })
 
-/** Changes a second, each a point of the curve; a store that does not carry one is not asked for more. */
+/** The offered loads in changes per second. A store that cannot sustain one skips the higher ones. */
 const offers = [1_000, 5_000, 20_000, 50_000, 100_000, 200_000]
-/** Of the changes of a point so many must come while it is measured, or its store is not asked for more. */
+/** A load counts as sustained if this share of its changes arrives during the measurement. */
 const carriedLeast = 0.95
 const jobs = { local, replicate, 'first-sync': firstSync, reconnect, restart }
-/** The first takes many samples by itself. The others count bytes and turns, which hardly differ from run to run. */
+/** These run once. The first takes many samples itself, and the rest count bytes and round trips, which hardly vary. */
 const once: readonly string[] = ['replicate', 'reconnect', 'restart']
 const names = [...Object.keys(jobs), 'load']
 const [scale, rounds, seed] = [Number(options.scale), Number(options.rounds), Number(options.seed)]

@@ -1,18 +1,17 @@
 /**
- * What each store has to do here: hold a counter and a map of numbers, alone, or with one other process over a
- * WebSocket.
+ * The adapter interface for stores: a counter and a map of numbers, alone or synced with one process over a WebSocket.
  *
- * Left out: how bytes are counted and time is taken. All share one HTTP server and one clock (`wire.ts`, `side.ts`).
+ * All stores share the HTTP server that counts bytes, and the clock (`wire.ts`, `side.ts`).
  */
 import type { Server } from 'node:http'
 
 /** The data of one process. */
 export interface Replica {
-  /** What another process needs to find the same data. */
+  /** The id with which another process opens the same data. */
   readonly key: string
-  /** That many changes of the counter, one after the other, each a change of its own. */
+  /** Makes separate increments. */
   readonly increment: (times: number) => void
-  /** As many, as one transaction: what an application does that gathers its changes itself. */
+  /** Makes the increments in one transaction, like an application that batches them itself. */
   readonly incrementAtOnce: (times: number) => void
   readonly count: () => number
   readonly onCount: (listener: () => void) => void
@@ -31,7 +30,7 @@ export interface Replica {
 
 /** How a process is reached, and where it keeps its data. */
 export interface Place {
-  /** A folder; without one, data are in memory. */
+  /** Without a folder, the data is in memory. */
   readonly folder?: string
 }
 
@@ -39,20 +38,20 @@ export interface Place {
 export interface StorePeer {
   readonly name: string
   readonly title: string
-  /** What it is made of: packages in bench/package.json. */
+  /** Its packages in bench/package.json. */
   readonly packages: readonly string[]
-  /** What a reader should know before comparing figures. */
+  /** A note for readers who compare the figures. */
   readonly about: string
   readonly load: () => Promise<StoreLibrary>
 }
 
 /** The adapter of a store. */
 export interface StoreLibrary {
-  /** In one process, with nobody to talk to. */
+  /** Opens a store without peers. */
   readonly alone: () => Promise<Replica>
-  /** At the server; `server` does not listen yet. */
+  /** Opens the server's store. `server` does not listen yet. */
   readonly serve: (server: Server, place: Place) => Promise<Replica>
-  /** At the client: what is in the folder is there when this resolves, and what comes from the server comes. */
+  /** Opens a client. Resolves once the folder's data is loaded; the server's data may arrive later. */
   readonly connect: (url: string, key: string, place: Place) => Promise<Replica>
 }
 

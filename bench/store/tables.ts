@@ -12,7 +12,7 @@ export type LoadCurves = ReadonlyMap<string, readonly Figures[]>
 export interface Column {
   readonly title: string
   readonly of: (figures: Figures) => number | undefined
-  /** What Meldkit is to reach: at most this, or at least. */
+  /** Meldkit's target. */
   readonly goal?: { readonly most: number } | { readonly least: number }
 }
 

@@ -1,16 +1,18 @@
 /**
- * The HTTP server that all stores listen on, and what passed its sockets.
+ * The HTTP server that all stores listen on, which counts their traffic.
  *
- * Bytes are those of TCP: the upgrade to WebSocket, its frames and what is in them, both ways. TCP's own are not in it.
+ * It counts the TCP payload in both directions, including the WebSocket upgrade and frame headers.
  */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 
-/** What passed since the last look. */
+/** The traffic since the last reading. */
 export interface Traffic {
   readonly received: number
   readonly sent: number
-  /** How often the server spoke after it had heard something new: round trips, when one side waits for the other. */
+  /**
+   * The number of times that the server sent after receiving. These are round trips if each end waits for the other.
+   */
   readonly turns: number
 }
 

@@ -9,7 +9,7 @@ import { keyOf, type Place, type Replica, type StoreLibrary } from './peer'
 
 export const room = 'room'
 
-/** What the adapter needs of y-leveldb, which the server's types leave out. */
+/** The part of y-leveldb that the adapter uses. The server's types omit it. */
 interface Stored {
   readonly getYDoc: (name: string) => Promise<Y.Doc>
   readonly destroy: () => Promise<void>
@@ -75,7 +75,7 @@ export async function serveDoc(server: Server, { folder }: Place) {
   const wss = new WebSocketServer({ server })
   wss.on('connection', (socket, request) => setupWSConnection(socket, request))
   const doc = getYDoc(room)
-  // What is stored is applied some time later, and nobody is told when; the same read is behind it in the same queue.
+  // Loading has no completion event. A second read queues behind the first, so wait for that.
   const persistence = (getPersistence() as { readonly provider: Stored } | null)?.provider
   await persistence?.getYDoc(room)
   const close = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** The summary for those who work on Meldkit: with the spread of each ratio, and its limits. */
+/** The summary for contributors, with the spread and the limits of each ratio. */
 import { figure, markdown } from '../store/figures'
 import { compared, type Results } from './results'
 import type { Row } from './rows'

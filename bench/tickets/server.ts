@@ -25,7 +25,7 @@ export async function serve({ folder, postgres, room: name, sold }: Setup): Prom
       ? { storage: () => levelStorage(level) }
       : { engine: postgresRelay(new pg.Pool({ connectionString: postgres })), address: `ws://127.0.0.1:${port}` }),
     actions,
-    // Buyers see the seats, and not the orders of others.
+    // Buyers can read the seats, but not the orders.
     authorize: ({ name: id }) => ({ user: { id }, read: ['seats'], strong: ['seats'], actions: ['buy'] }),
   })
   const room = await server.open(name)

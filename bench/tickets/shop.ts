@@ -26,7 +26,7 @@ export interface Setup {
   readonly sold: number
 }
 
-/** What a server has used so far. */
+/** A server's resource use so far. */
 export interface Usage {
   readonly diskBytes: number
   readonly cpuMs: number

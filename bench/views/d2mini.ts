@@ -1,4 +1,4 @@
-// d2mini emits differences. They are applied to a `Map`, which is the cheapest way to have a result that can be read.
+// d2mini emits differences. They are applied to a `Map`, which is the cheapest readable result.
 
 import {
   consolidate,

@@ -92,7 +92,7 @@ test('invalid content is an error that names the field', async () => {
   expect(() => withInitial(Row, { titel: '' })).toThrow(/"titel"/)
 })
 
-test('what cannot have initial content says so', () => {
+test('a type that cannot have initial content throws', () => {
   for (const container of [orMap, list, movableList, tree] as ((child: never) => unknown)[])
     for (const child of [templates.note, templates.page])
       expect(() => container(child as never)).toThrow(/elements cannot have initial content/)

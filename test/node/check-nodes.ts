@@ -1,7 +1,8 @@
-// `npm run check:nodes` and `npm run soak:nodes`: whole nodes under many schedules, on two cores. It ends well only if
-// no schedule shows anything wrong, each cell of the guarantee matrix is full, each rare state was reached, and each
-// known mistake was seen within its budget. With `--write` the matrix goes to test/guarantees/matrix.json, from which
-// the page about it is made.
+// Runs whole nodes under many simulated schedules, on two cores.
+//
+// It passes only if no schedule fails, each cell of the guarantee matrix is covered, each rare state is reached, and
+// each injected bug is found within its budget. `--write` saves the matrix as test/guarantees/matrix.json, from which
+// its docs page is generated.
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -23,7 +24,7 @@ function add(tally: Tally, more: Tally): void {
     tally.faults[kind] = (tally.faults[kind] ?? 0) + (more.faults[kind] ?? 0)
 }
 
-/** Runs the schedules; what came of each scenario, and what is wrong. */
+/** Runs the schedules. Returns the tally of each scenario, and the failures. */
 async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [readonly Tally[], readonly string[]]> {
   const rows = allScenarios.map(({ name }) => ({ name, ms: 0, tally: emptyTally() }))
   const notes: Record<string, number> = {}
@@ -34,7 +35,7 @@ async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [re
     add(row.tally, result.tally)
     for (const [note, times] of Object.entries(result.notes)) notes[note] = (notes[note] ?? 0) + times
     if (result.wrong !== undefined) wrong.push(result.wrong)
-    // A few tell more than one.
+    // Collect a few failures before stopping, since they help to find the cause.
     return wrong.length < 5
   })
   for (const { name, tally, ms } of rows)
@@ -47,7 +48,7 @@ async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [re
   return [rows.map(({ tally }) => tally), wrong]
 }
 
-/** Looks for what must be found; after how many schedules each was, on average, and what was not. */
+/** Searches for the injected bugs. Returns the mean number of schedules for each, and the bugs that were missed. */
 async function found(jobs: Iterator<Job>, workers: number): Promise<readonly [readonly number[], readonly string[]]> {
   console.log('\nMistakes and weaker data: schedules until each was found, on average, and the budget')
   const means: number[] = []

@@ -1,4 +1,4 @@
-// Stamps that are too far ahead: they are not let in, and whoever made them keeps the edit.
+// Timestamps too far in the future are not accepted, but their author keeps the edit.
 
 import { encode, hlcParts, register, type Stamp, stampMax, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -71,7 +71,7 @@ describe('a client', () => {
     },
   )
 
-  test('with the clock of 2074 gives its changes of earlier lives, too', () => {
+  test('with its clock in 2074 also delivers the changes from before a restart', () => {
     const net = clocks({ server: nowMs, ann: endMs - hourMs })
     set(net, 'ann', 'ann')
     set(net, 'ann', 'offline', 'other')
@@ -85,7 +85,7 @@ describe('a client', () => {
     expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
   })
 
-  test('never judges the clock of its server', () => {
+  test('never checks the clock of its server', () => {
     const net = clocks({ server: nowMs + yearMs, ann: nowMs })
     set(net, 'server', 'from the future')
     net.connect('ann', 'server')
@@ -115,7 +115,7 @@ describe('a client', () => {
   })
 })
 
-test('among equals, a new one whose clock stands in 1970 takes what is there, and writes', () => {
+test('a new equal peer with its clock in 1970 receives the existing data and can write', () => {
   const net = clocks({ ann: nowMs, bob: 0 })
   set(net, 'ann', 'ann')
   net.meet('ann', 'bob')
@@ -126,7 +126,7 @@ test('among equals, a new one whose clock stands in 1970 takes what is there, an
   expect(shown(net, 'ann').title).toBe('bob')
 })
 
-test('among equals, a clock of 2074 does not end the changes of others', () => {
+test('an equal peer with its clock in 2074 does not stop its peers from writing', () => {
   const net = clocks({ ann: nowMs, bob: endMs - 1 })
   set(net, 'bob', 'bob')
   net.meet('ann', 'bob')
@@ -150,7 +150,7 @@ test('a server whose clock has just jumped lowers a stamp to the time before the
   expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
   // Nobody sets their clock by one that may be wrong.
   expect(corrections(net)).toBe(0)
-  // What is made there meanwhile has the time before the jump.
+  // Its changes meanwhile use the time before the jump.
   set(net, 'server', 'meanwhile', 'other')
   expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
   net.skewMs.set('server', nowMs)
@@ -159,10 +159,10 @@ test('a server whose clock has just jumped lowers a stamp to the time before the
   expect(isEqual(net, 'server', 'ann')).toBe(true)
 })
 
-describe('what a node makes of its clock', () => {
+describe('clock correction', () => {
   const at = (monotonicMs: number, aheadMs: number) => ({ monotonicMs, wallMs: monotonicMs + aheadMs, random: 0 })
 
-  test('a sleep is no jump, and a jump counts after a while', () => {
+  test('ignores a sleep, and accepts a jump after a while', () => {
     expect(clockAt(rightClock, nowMs, at(5, nowMs + 8 * hourMs))).toBe(rightClock)
     const jumped = clockAt(rightClock, nowMs, at(5, nowMs + yearMs))
     expect(steadyMs(jumped, at(6, nowMs + yearMs))).toBe(nowMs + 6)
@@ -170,7 +170,7 @@ describe('what a node makes of its clock', () => {
     expect(clockAt(jumped, nowMs + yearMs, at(20_000, nowMs + yearMs)).jump).toBeUndefined()
   })
 
-  test('what others have said of it ends when somebody sets it', () => {
+  test('drops the offset reported by peers when the clock is set', () => {
     const fast = { ...rightClock, fastMs: hourMs }
     expect(stampTime(fast, at(0, nowMs), nowMs)).toBe(nowMs - hourMs)
     expect(clockAt(fast, nowMs, at(5, nowMs))).toBe(fast)

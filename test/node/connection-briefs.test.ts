@@ -1,4 +1,4 @@
-// What both ends of a connection remember is not said again.
+// Compact changes omit the prefix that both ends of a connection remember.
 
 import { expect, test } from 'vitest'
 import type { ReplicaId } from '../../src/clocks/replica-id'
@@ -9,7 +9,7 @@ import { connectionCodec } from './support/full-node'
 const writer = 'ann' as ReplicaId
 const none = new Uint8Array()
 
-/** The changes from `at` on: a brief one of four numbers and a state. */
+/** Returns a message with one compact change at position `at`: four numbers, then a state. */
 function letter(at: number, state: readonly number[], by = writer): NodeMessage {
   const brief = { writer: by, bytes: Uint8Array.of(0x80 + (at % 128), 1, 5, 1, 2, ...state) }
   const sync = {
@@ -25,7 +25,7 @@ function letter(at: number, state: readonly number[], by = writer): NodeMessage 
   return { to: 'eventual', sync }
 }
 
-test('brief changes arrive as they were, without what the one before had', () => {
+test('compact changes arrive unchanged, and omit the prefix of the previous one', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]
   const long = Array.from({ length: 300 }, (_, i) => i % 100)
   const states = [[1, 2, 3, 4], [1, 2, 3, 5], [1, 2, 3], [1, 2, 3], [], [9], long, long, [9, 9], [9, 9, 1]]
@@ -35,12 +35,12 @@ test('brief changes arrive as they were, without what the one before had', () =>
     expect(there.decode(bytes, {})).toEqual(message)
     return bytes.length
   })
-  // Two bytes of the codec, one for what is shared, the five of the numbers, and what is new.
+  // Two header bytes, one for the prefix length, five for the numbers, and one new byte.
   expect(sizes[1]).toBe(9)
   expect(sizes[3]).toBe(8)
 })
 
-test('what refers to more than was sent is refused', () => {
+test('a shared prefix longer than the previous change is refused', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]
   const followsBrief = [0, 64 + 4]
   expect(() => there.decode(Uint8Array.of(...followsBrief, 1, 1, 1, 1, 1), {})).toThrow('the sessions of both ends')

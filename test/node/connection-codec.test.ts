@@ -1,5 +1,4 @@
-// The messages of one connection: whatever was said before, each comes out as it went in; and damaged ones are refused
-// or are others.
+// Each message of a connection round-trips, whatever preceded it. A damaged one is refused or decodes differently.
 
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -50,8 +49,8 @@ function drawMessage(draw: (below: number) => number): NodeMessage {
 }
 
 /**
- * What is said: a short change comes without its bytes, and long ones and those to earlier releases without anything
- * new.
+ * Returns the expected result. A compact change loses its full bytes. Long messages, and those to earlier releases,
+ * lose the newer properties.
  */
 function said({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, came: NodeMessage): NodeMessage {
   if (sync.kind !== 'changes' || !('sync' in came) || came.sync.kind !== 'changes') return { to, sync }
@@ -61,7 +60,7 @@ function said({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, came: N
 }
 
 test.each([true, false])(
-  'each message comes out as it went in, in the order of its connection (short: %s)',
+  'messages round-trip in connection order (compressed: %s)',
   isShort => {
     for (let seed = 1; seed <= byDepth(6, 200, 5000); seed++) {
       const draw = dice(seed)
@@ -83,7 +82,7 @@ test.each([true, false])(
   },
 )
 
-test('a long message that is held back after it was encoded changes nothing for those after it', () => {
+test('delaying a long message after encoding does not affect later messages', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]
   const message = (from: number, upTo: number, length: number): NodeMessage => ({
     to: 'eventual',
@@ -104,7 +103,7 @@ test('a peer of an earlier release gets a long fragment whole in place of its fi
   expect(here?.encode({ to: 'causal', sync }).length).toBeLessThan(100)
 })
 
-test('what is cut off or altered is refused, or is another message', () => {
+test('truncated or altered bytes are refused, or decode to another message', () => {
   for (let seed = 1; seed <= byDepth(6, 100, 2000); seed++) {
     const draw = dice(seed)
     const here = connectionCodec(true, lastShort())

@@ -1,5 +1,4 @@
-// Servers, clients and tabs whose connections break while everybody writes: all have the same in the end, and then
-// there is silence.
+// Servers, clients and tabs write while their connections break. They must converge, and then stop sending.
 
 import { expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
@@ -8,7 +7,7 @@ import { connections } from './support/connections'
 import { asClient, type NodeOptions } from './support/full-node'
 import { Page, reliableRun, savedBy } from './support/reliable-run'
 
-/** The first seed with which something is wrong, and what. */
+/** Returns the first failing seed and its problem. */
 function firstWrong(seeds: number, from = 1, mistake = {}): string | undefined {
   for (let seed = from; seed < from + seeds; seed++) {
     const { problem } = reliableRun(seed, mistake)
@@ -18,7 +17,7 @@ function firstWrong(seeds: number, from = 1, mistake = {}): string | undefined {
 }
 
 test(
-  'connections that end at any moment lose nothing, double nothing, and are silent in the end',
+  'broken connections neither lose nor duplicate changes, and traffic stops afterwards',
   () => expect(firstWrong(byDepth(8, 400, 20_000), byDepth(6, 1, 1))).toBeUndefined(),
   3_600_000,
 )
@@ -30,7 +29,7 @@ test.each(connectionMutants)(
 )
 
 /**
- * A server, which is a member, and clients; of those in `old` no message is short, and they say hello again and again.
+ * A member server with clients. Those in `old` act like an earlier release: no compression, and repeated handshakes.
  */
 function pair(clients: readonly string[], old: readonly string[] = []) {
   const options = (name: string): NodeOptions => ({
@@ -58,7 +57,7 @@ function pair(clients: readonly string[], old: readonly string[] = []) {
   }
 }
 
-test('a client that owed an acknowledgement when its connection ended acknowledges over the next', () => {
+test('an acknowledgement that was pending at a disconnect is sent on the next connection', () => {
   const net = pair(['ann', 'bob'])
   net.write('bob')
   net.run(50)
@@ -80,7 +79,7 @@ test('a client of an earlier release is not forgotten while nothing changes', ()
   expect(net.state('server').eventual.sync.replica.seen.ids).toHaveLength(1)
 })
 
-test('who writes while the server writes to its disk hears that its change is saved', () => {
+test('a change that arrives during a disk write of the server still gets its receipt', () => {
   const net = pair(['ann', 'bob'])
   net.write('bob')
   net.run(7)

@@ -1,5 +1,4 @@
-// Peers of releases that cannot read bytes among values: they wait for these, get all else, and never close the
-// connection.
+// Earlier releases cannot read values that contain bytes. They receive all other data, and stay connected.
 
 import { type Edit, type Json, lwwMap, openStruct, operationId, pnCounter, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -20,14 +19,14 @@ const accept = (value: Json, result: Json = null): NodeMessage => {
   return { to: 'strong', kind: 'ask', epoch: 1, key: 'stock', name, ask: { kind: 'accept', ballot, value: state } }
 }
 
-test('a message that they could not read is of a kind that they pass over', () => {
+test('a message that an earlier release cannot read is replaced with one that it skips', () => {
   for (const message of [accept({ photo: bytes }), accept(1, [bytes])])
     expect(() => decodeMessage(codec.encode(message), {})).toThrow(expect.objectContaining({ code: 'upgrade' }))
   // A field that is bytes as a whole has always been sent like this.
   for (const message of [accept(bytes), accept(7)]) expect(decodeMessage(codec.encode(message), {})).toEqual(message)
 })
 
-test('of weak data they get the slots without bytes', () => {
+test('an earlier release receives only the weak values without bytes', () => {
   const slot = (writer: string, content: Json) => ({ writer, stamp: 1, beat: 1, ageMs: 0, content })
   const weak = { to: 'weak', session: 5, by: 6, number: 1, spare: [], need: [] } as const
   const news = [{ datum: 'where', slots: [slot('ann', [bytes]), slot('bob', 7)] }]
@@ -37,10 +36,7 @@ test('of weak data they get the slots without bytes', () => {
   })
 })
 
-/**
- * The fields of a store as release 4cafbd4 reads them: it needs a newer program for one that it does not know, and has
- * no bytes.
- */
+/** Returns the type as release 4cafbd4 reads it: an unknown field needs an upgrade, and bytes are unsupported. */
 function earlier<T extends ReturnType<typeof fields>>(type: T): T {
   const read = (reader: Reader) => {
     const key = (previous: Parameters<Reader['key']>[0]) => {
@@ -56,7 +52,7 @@ function earlier<T extends ReturnType<typeof fields>>(type: T): T {
 const fields = () => openStruct({ notes: lwwMap<Json>(), votes: pnCounter() })
 
 test.each(['eventual', 'causal'] as const)(
-  'of %s data they take all changes but those that hold bytes, and what rests on them',
+  'an earlier release applies all %s changes except those with bytes and their dependents',
   of => {
     const type = fields()
     const options = { eventual: type, causal: type, strong: [] }
@@ -79,7 +75,7 @@ test.each(['eventual', 'causal'] as const)(
     expect(shown()).toEqual({ notes: { tea: 1 }, votes: later })
     expect(net.state('old')[of].sync.peers.get('ann')?.needsUpgrade).toBe(true)
     expect(net.notes).not.toContain('sync message refused')
-    // Updated, it gets the rest.
+    // After an upgrade, it receives the rest.
     net.stop('old')
     net.start('old', ['ann'])
     net.run(5000)

@@ -1,4 +1,4 @@
-// What members do about peers that have no vote, told step by step: whom they believe, and what they count.
+// Members and non-members: which member lists are trusted, and which votes count.
 
 import { addWinsSet, operationId, quorum, register, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -49,10 +49,10 @@ function changed(net: Network, at: string, add: readonly string[], remove: reado
   expect(net.reply(`${at} ${add}`)).toMatchObject({ kind: 'ok' })
 }
 
-describe('who is believed about later members', () => {
+describe('a newer member list', () => {
   const later = { epoch: 9, members: ['eve'], next: undefined, removed: three }
 
-  test('not a client: the members are asked instead', () => {
+  test('from a client is checked with the members first', () => {
     const net = started()
     says(net, 'ann', 'eve', { to: 'members', members: later })
     net.run(5000)
@@ -60,7 +60,7 @@ describe('who is believed about later members', () => {
     expect(net.sent.some(({ from, to, message }) => from === 'ann' && to === 'bob' && 'epoch' in message)).toBe(true)
   })
 
-  test('nobody, if they could not decide anything', () => {
+  test('is ignored if it forms no quorum system', () => {
     const net = started(() => undefined)
     for (const from of ['bob', 'eve']) says(net, 'ann', from, { to: 'members', members: { ...later, members: [] } })
     expect(membersAt(net, 'ann')).toEqual(three)
@@ -94,7 +94,7 @@ describe('who is believed about later members', () => {
     expect(net.state('cy').isRemoved).toBe(true)
   })
 
-  // Of those that cy knows none is left.
+  // Replaces every member that cy knows.
   function missedTwo(changeFilter: ChangeFilter): Network {
     const net = started(changeFilter, [...three, 'dan', 'eli'])
     net.cut.add('cy')
@@ -110,14 +110,14 @@ describe('who is believed about later members', () => {
     return net
   }
 
-  test('a member that has missed two changes believes who may change the members', () => {
+  test('is trusted from a peer that may change members, after two missed changes', () => {
     const net = missedTwo(({ from }) => (from === 'dan' ? undefined : 'No.'))
     net.tell('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
     expect(membersAt(net, 'cy')).toEqual(['cy', 'dan', 'eli'])
   })
 
-  test('or those with which it is opened again', () => {
+  test('is trusted from the members that the store was reopened with', () => {
     const net = missedTwo(nobody)
     net.tell('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
@@ -130,7 +130,7 @@ describe('who is believed about later members', () => {
     expect(net.ask('cy', read)).toMatchObject({ kind: 'ok' })
   })
 
-  test('a new store believes whomever it meets', () => {
+  test('is trusted from any peer by a new store', () => {
     const net = started()
     net.start('zoe', [])
     net.tell('zoe', { kind: 'connected', peer: 'ann' })
@@ -162,7 +162,7 @@ describe('votes', () => {
     expect(net.state('ann').strong.acceptors.has('foreign')).toBe(true)
   })
 
-  test.each(['stock', 'motto'])('of who is no member count for nothing: %s', key => {
+  test.each(['stock', 'motto'])('of a non-member do not count: %s', key => {
     const net = started()
     for (const away of ['bob', 'cy']) net.cut.add(away)
     const isStrong = key === 'stock'
@@ -189,7 +189,7 @@ describe('votes', () => {
   })
 })
 
-test('a client that may write a quorum register cannot be the last to do so', () => {
+test('a client cannot exhaust the versions of a quorum register', () => {
   const net = started(() => undefined)
   const copyOf = (seq: number) => copiesOf(register('')).encode({ version: { seq, writer: 'eve/1' }, value: 'mine' })
   for (const seq of [Number.MAX_SAFE_INTEGER, 7])
@@ -201,7 +201,7 @@ test('a client that may write a quorum register cannot be the last to do so', ()
   expect(net.ask('ann', { kind: 'quorum', key: 'motto', recipe })).toMatchObject({ kind: 'ok' })
 })
 
-test('a client asks another member when the one that carried out its operations is gone', () => {
+test('a client switches to another member when its proxy is down', () => {
   const net = started(() => undefined)
   net.start('kim', three)
   expect(net.ask('kim', put(5))).toMatchObject({ kind: 'ok' })

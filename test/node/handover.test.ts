@@ -1,4 +1,4 @@
-// When a node goes on as the writers of its last start, step by step.
+// The conditions under which a node reuses the writer ids of its previous start.
 
 import { addWinsSet, openStruct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -16,7 +16,7 @@ type Happening =
     : never
 
 let random = 0
-/** A node with these records, and a disk that does nothing until it is told. */
+/** Starts a node with these records. Its writes complete only on `save`. */
 function started(records: Records = new Map()) {
   let state = machine.initial
   const disk = new Map(records)
@@ -39,7 +39,6 @@ function started(records: Records = new Map()) {
       ask({ kind: 'change', of: 'eventual', recipe: ({ items }: { items: Set<number> }) => items.add(random) }),
     leave: () => ask({ kind: 'leave' }),
     write: () => tell({ kind: 'timer', timer: '', detail: ['eventual', 'disk'] }),
-    /** The disk is done. */
     save() {
       for (const { key, value, token } of waiting.splice(0)) {
         if (value === undefined) disk.delete(key)
@@ -50,7 +49,7 @@ function started(records: Records = new Map()) {
   }
 }
 
-/** What a node leaves that made two changes, and its writer. */
+/** Returns the records and the writer id of a node that made two changes and shut down. */
 function left() {
   const first = started()
   const writer = first.writer()
@@ -65,7 +64,7 @@ function left() {
   return { first, writer, before, records: first.disk }
 }
 
-test('it goes on as a writer once the record is gone from the disk, and not as one that it has left', () => {
+test('a writer id is reused once its record is deleted from disk, and not after it was handed over', () => {
   const { first, writer, records } = left()
   expect(first.writer()).not.toBe(writer)
   const next = started(records)
@@ -75,7 +74,7 @@ test('it goes on as a writer once the record is gone from the disk, and not as o
   expect(next.disk.has('writers')).toBe(false)
 })
 
-test('a writer is left when all that it did is on its way to the disk, not before', () => {
+test('a writer id is handed over only after all its changes were passed to the disk', () => {
   const node = started()
   const writer = node.writer()
   node.change()
@@ -88,7 +87,7 @@ test('a writer is left when all that it did is on its way to the disk, not befor
   expect([...node.disk.keys()]).toEqual(['eventual/1', 'writers'])
 })
 
-test('writers that were not taken over yet are left as they were', () => {
+test('writer ids that were not adopted yet are handed over unchanged', () => {
   const { writer, records } = left()
   const second = started(records)
   second.leave()
@@ -98,7 +97,7 @@ test('writers that were not taken over yet are left as they were', () => {
   expect(third.writer()).toBe(writer)
 })
 
-test('a node that has changed something before has a new writer', () => {
+test('a node that writes before the takeover keeps its new writer id', () => {
   const { records } = left()
   const next = started(records)
   const writer = next.writer()
@@ -107,7 +106,7 @@ test('a node that has changed something before has a new writer', () => {
   expect(next.writer()).toBe(writer)
 })
 
-test('what is on the disk must end with the last change of the writer', () => {
+test('the stored data must end with the last recorded change of the writer', () => {
   const { writer, before, records } = left()
   const record = records.get('writers') as Uint8Array
   const later = started(records)
@@ -116,7 +115,7 @@ test('what is on the disk must end with the last change of the writer', () => {
   later.write()
   later.save()
   const wrong: Records[] = [
-    // Less, more, and a record that is cut off.
+    // Fewer changes, more changes, and a truncated record.
     new Map([['writers', record]]),
     new Map([...later.disk, ['writers', record]]),
     new Map([...before, ['writers', record.subarray(0, 9)]]),

@@ -1,4 +1,4 @@
-// What a change of others is judged by: every field that it touches, also where nothing differs afterwards.
+// The change filter sees every field that an incoming change touches, even if no value differs afterwards.
 
 import {
   addWinsSet,
@@ -25,7 +25,7 @@ const empty = replica(Board, 'server')
 const judged = (from: string, delta: Parameters<typeof merge<typeof Board>>[2], before = empty) =>
   incomingOf('eventual', from, Board, before, merge(Board, before, delta), delta)
 
-describe('a reader that removes what the server has not got yet', () => {
+describe('removing an element that the server has not received yet', () => {
   const [added, add] = change(Board, replica(Board, 'author'), board => board.tags.add('tea'))
   const [removed, removal] = change(Board, replica(Board, 'reader', added), board => board.tags.remove('tea'))
 
@@ -44,13 +44,13 @@ describe('a reader that removes what the server has not got yet', () => {
   })
 })
 
-test('what its maker has taken back itself touches nothing', () => {
+test('an element that its own writer removed touches no field', () => {
   const [added] = change(Board, replica(Board, 'author'), board => board.tags.add('tea'))
   const [removed] = change(Board, added, board => board.tags.remove('tea'))
   expect(judged('author', decode(Board, encode(Board, removed))).data).toEqual([])
 })
 
-test('what a writer overwrote itself touches no other field, forwarded by others', () => {
+test('a forwarded value that its own writer overwrote touches no other field', () => {
   const [first] = change(Board, replica(Board, 'author'), board => board.tags.add('tea'))
   const [second] = change(Board, first, board => board.tags.remove('tea'))
   const [third] = change(Board, second, board => board.tags.add('milk'))
@@ -66,7 +66,7 @@ test('a row of a counter in a map shows its writer', () => {
   expect(incomingOf('causal', 'edge', Votes, before, merge(Votes, before, delta), delta).data).toEqual(['tasks'])
 })
 
-test('changes of others that show are judged by their fields', () => {
+test('visible changes of other writers touch their own fields', () => {
   const [ann] = change(Board, replica(Board, 'ann'), board => {
     board.tags.add('tea')
     board.notes.insert(0, 'hello')
@@ -79,7 +79,7 @@ test('changes of others that show are judged by their fields', () => {
   expect(judged('bob', decode(Board, encode(Board, bob)), merge(Board, empty, ann)).data).toEqual(['likes'])
 })
 
-describe('a change of others that is forwarded together with an own one', () => {
+describe('a change that is forwarded together with a change of the sender', () => {
   const Lists = openStruct({
     carts: orMap(pnCounter()),
     likes: pnCounter(),

@@ -1,4 +1,4 @@
-// What a node keeps and takes on has bounds, and its status says what it has.
+// The bounds on a node's registers, operations and records, and its status.
 
 import { addWinsSet, operationId } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -34,7 +34,7 @@ test('a member keeps at most 1,024 registers that it does not know for the other
   expect(size).toBeLessThanOrEqual(1025)
 })
 
-test('a node takes on no more operations than its limit, though all are for one register', () => {
+test('the limit on operations also applies within one register', () => {
   const net = started(['ann', 'bob', 'cy'], { strong: ['stock'], operationsMax: 3 })
   for (const name of ['bob', 'cy']) net.cut.add(name)
   for (let i = 0; i < 10; i++) net.ask('ann', { kind: 'read', key: 'stock' })
@@ -52,7 +52,7 @@ test('a node remembers as many records as its disk has', () => {
   expect(net.state('ann').eventual.disk.records.length).toBe(records.length)
 })
 
-test('the status says how many changes a peer lacks, and how many are missing here', () => {
+test('the status counts the changes that a peer lacks, and those missing here', () => {
   const net = started(['ann', 'bob'])
   net.cut.add('bob')
   for (const of of ['causal', 'eventual'] as const) net.ask('ann', tag('new', of))

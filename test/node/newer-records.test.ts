@@ -1,5 +1,4 @@
-// Records that a program cannot read since a newer one wrote them stay for the newer one; those of other types stop the
-// start.
+// Records of a newer release stay on disk unread. Records of another type fail the start.
 
 import {
   addWinsSet,
@@ -38,7 +37,7 @@ const optionsOf = (type: typeof Old | typeof New | typeof Other) => ({
 /** Each start is at another time, so that no writer is used twice. */
 let starts = 0
 
-/** A node alone, with what a disk holds. */
+/** Starts a single node on a disk. */
 function alone(type: typeof Old | typeof New | typeof Other, disk: Disk = new Map()): Network {
   const net = network(optionsOf(type))
   net.run(++starts)
@@ -72,7 +71,7 @@ const letters = (net: Network, type: typeof Old | typeof New, of: Class) =>
     .tags.map(each => each[0])
     .join('')
 
-/** What a newer program leaves: one record before its new field was used, one with it, one after it. */
+/** Returns the disk of a newer release: one record before its new field was used, one with it, and one after it. */
 function newerDisk(of: Class): Disk {
   const net = alone(New)
   for (const recipe of [large('a'), largeLiked('b'), large('c')]) ask(net, of, recipe)
@@ -80,7 +79,7 @@ function newerDisk(of: Class): Disk {
 }
 
 describe('records of a newer schema', () => {
-  test('of eventual data are kept as they are, and everything else is joined', () => {
+  test('stay unchanged in eventual data, and all other records are merged', () => {
     const before = new Map(newerDisk('eventual'))
     const net = alone(Old, before)
     expect(letters(net, Old, 'eventual')).toBe('ac')
@@ -93,7 +92,7 @@ describe('records of a newer schema', () => {
     expect(status(newer.state('ann')).kept).toEqual([])
   })
 
-  test.each(['eventual', 'causal'] as const)('of %s data are kept, too, when this program cannot say why', of => {
+  test.each(['eventual', 'causal'] as const)('also stay in %s data if they are intact but unreadable for an unknown reason', of => {
     const broken = seal(
       Uint8Array.from({ length: 100 }, () => 255),
       fingerprintOf(New),
@@ -105,7 +104,7 @@ describe('records of a newer schema', () => {
     expect(letters(alone(New, net.disk('ann')), New, of)).toBe('d')
   })
 
-  test('of causal data keep those after them, which may build on them; what is written later is read again', () => {
+  test('hold back the causal records after them, but not new writes', () => {
     const before = new Map(newerDisk('causal'))
     const net = alone(Old, before)
     expect(letters(net, Old, 'causal')).toBe('a')
@@ -121,12 +120,12 @@ describe('records of a newer schema', () => {
     expect([...newer.disk('ann').keys()].filter(key => key.startsWith('causal/kept/'))).toEqual([])
   })
 
-  test('are not claimed, so a program that deletes them loses data', () => {
+  test('are needed later, so deleting them loses data', () => {
     const disk = new Map(newerDisk('eventual'))
     const net = alone(Old, disk)
     const { seen } = net.state('ann').eventual.sync.replica
     expect(seen).not.toEqual(alone(New, disk).state('ann').eventual.sync.replica.seen)
-    // The mistake that these stories are about.
+    // Simulate the bug that these tests guard against.
     for (const key of status(net.state('ann')).kept) net.disk('ann').delete(key)
     expect(letters(alone(New, net.disk('ann')), New, 'eventual')).not.toBe('abc')
   })
@@ -156,7 +155,7 @@ test('a record of another type stops the start, and nothing is written', () => {
   expect(net.disk('ann')).toEqual(disk)
 })
 
-test('a record whose fingerprint is damaged is damaged, and of no other type', () => {
+test('a damaged type fingerprint counts as damage, not as another type', () => {
   const disk = new Map(newerDisk('eventual'))
   disk.set(
     'eventual/1',
@@ -189,7 +188,7 @@ describe('a store', () => {
     await again.close()
   })
 
-  test('of another schema does not open, says why, and gives the storage back as it was', async () => {
+  test('with another schema fails to open with a reason, and releases the storage unchanged', async () => {
     const options = { replica: 'a', storage: memoryStorage() }
     const one = await open(first, options)
     one.tags.change(tags => tags.add('tea'))

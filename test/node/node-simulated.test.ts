@@ -1,5 +1,5 @@
-// Whole nodes under faults: what is saved is kept, replicas converge, causes come first, strong data are linearizable.
-// These are a few schedules only; `npm run check:nodes` makes 60,000 (a tenth in CI), and looks for all mistakes.
+// Whole nodes under faults: durability, convergence, causal order and linearizable strong data. This file runs a few
+// schedules. check-nodes.ts runs 60,000 (a tenth in CI), and searches for all injected bugs.
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { allMistakes } from './mutants'
 import { nodeGaps } from './support/node-gaps'
 import { allScenarios } from './support/scenarios'
 
-describe('nothing goes wrong', () => {
+describe('correct nodes pass', () => {
   test.each(allScenarios.map(scenario => [scenario.name, scenario] as const))('%s', (_, about) => {
     const { scenario } = about
     const seeds = Math.ceil(isLong ? 600 * about.share : about.share)
@@ -21,7 +21,7 @@ describe('nothing goes wrong', () => {
   })
 })
 
-describe('a mistake is seen', () => {
+describe('an injected bug is found', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
   test.each(allMistakes.filter(({ isRare }) => isLong || isRare !== true))('$name', mutant => {

@@ -1,4 +1,4 @@
-// What nodes do, told step by step.
+// Scripted tests of nodes: local changes, storage, strong data, members and status.
 
 import {
   addWinsSet,
@@ -111,7 +111,7 @@ describe('the disk', () => {
     expect(net.state('ann').eventual.sync.replica.id).not.toBe('ann')
   })
 
-  test('a damaged record is left out, told, and comes back from the others', () => {
+  test('a damaged record is skipped, reported, and restored from peers', () => {
     const net = started()
     for (const each of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) {
       net.ask('ann', tag(each, 'causal'))
@@ -125,15 +125,15 @@ describe('the disk', () => {
       first.map((byte, i) => (i === 12 ? byte ^ 1 : byte)),
     )
     net.start('ann', members)
-    // Nothing of the records after it, since they might be effects without causes.
+    // Later records are skipped too, because their causes may be missing.
     expect(tags(net, 'ann', 'causal')).toEqual([])
     expect(status(net.state('ann')).damaged).toEqual([keys[0]])
     net.run(5000)
     expect(tags(net, 'ann', 'causal')).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g'])
   })
 
-  // It was taken for damage, and what came after it was left out, though it had been called saved.
-  test('a causal record whose deletion was torn takes nothing along', () => {
+  // Treating it as damage would skip later records that were reported as saved.
+  test('a torn deletion of a causal record loses no later records', () => {
     const net = started(['ann'])
     net.ask('ann', tag('a', 'causal'))
     net.run(1)
@@ -165,7 +165,7 @@ describe('the disk', () => {
 })
 
 describe('strong data', () => {
-  test('are one for all, and fail without a majority', () => {
+  test('is the same on all members, and fails without a majority', () => {
     const net = started()
     const sell: NodeRequest = {
       kind: 'update',
@@ -181,7 +181,7 @@ describe('strong data', () => {
     expect(net.ask('bob', sell)).toMatchObject({ value: { version: 2 } })
   })
 
-  test('have not failed when they were asked for again meanwhile: another node may have tried in between', () => {
+  test('does not report a retried operation as failed, since another node may have applied it', () => {
     const net = started()
     net.cut.add('ann')
     const update: NodeRequest = { kind: 'update', key: 'stock', change: data => ({ data, result: null }) }
@@ -194,7 +194,7 @@ describe('strong data', () => {
     expect(requests.map((_, at) => net.reply(`till${at}`)?.kind)).toEqual(['unknown', 'unknown', 'unknown'])
   })
 
-  test('wait for a majority also while members refuse, when they are told to', () => {
+  test('keeps a queued operation waiting for a majority while members refuse', () => {
     const net = started()
     const put = (stock: number): NodeRequest => {
       return { kind: 'update', key: 'stock', change: () => ({ data: { stock }, result: null }), otherwise: 'queue' }
@@ -239,7 +239,7 @@ describe('strong data', () => {
     expect(valueIn({ name: 'stock', type: register(10) }, {})).toBe(10)
   })
 
-  test('an unknown key and a change that throws have failed', () => {
+  test('fails for an unknown key, and for a change that throws', () => {
     const net = started()
     expect(net.ask('ann', { kind: 'read', key: 'nothing' })).toMatchObject({ kind: 'failed' })
     const bad: NodeRequest = {
@@ -252,7 +252,7 @@ describe('strong data', () => {
 })
 
 describe('members', () => {
-  test('change while all registers are carried over', () => {
+  test('change, and all registers are transferred', () => {
     const net = started()
     net.ask('ann', { kind: 'update', key: 'stock', change: () => ({ data: { stock: 5 }, result: null }) })
     net.start('dan', [])
@@ -266,7 +266,7 @@ describe('members', () => {
     expect(net.ask('ann', { kind: 'read', key: 'stock' })).toMatchObject({ kind: 'failed' })
   })
 
-  test('are not settled by one that was away since the change before, until all is carried over', () => {
+  test('are not settled before the transfer is complete, even by a member that missed the previous change', () => {
     const net = started()
     net.ask('ann', { kind: 'update', key: 'stock', change: () => ({ data: { stock: 5 }, result: null }) })
     const next = ['eve', 'fay', 'gil']
@@ -295,7 +295,7 @@ describe('members', () => {
     expect(net.ask('eve', { kind: 'read', key: 'stock' })).toMatchObject({ value: { data: { stock: 5 } } })
   })
 
-  test('need nothing carried over any more that clients have read or changed in the joint epoch', () => {
+  test('need no transfer of registers that clients have read or changed in the joint epoch', () => {
     const net = started()
     net.start('dan', [])
     net.run(10)
@@ -323,7 +323,7 @@ describe('members', () => {
     expect(net.state('ann').members).toMatchObject({ epoch: 3, members: [...members, 'dan'], next: undefined })
   })
 
-  test('that no quorum can be made of are refused, and can be others afterwards', () => {
+  test('that form no quorum system are refused, and a later change succeeds', () => {
     const net = started()
     const add = (...names: readonly string[]) => net.ask('ann', { kind: 'members', add: names, remove: [] })
     const many = Array.from({ length: 62 }, (_, i) => `tab ${i}`)
@@ -332,7 +332,7 @@ describe('members', () => {
     expect(add('dan')).toMatchObject({ value: { epoch: 3, members: [...members, 'dan'] } })
   })
 
-  test('one that was removed while it was away hears so, and nothing of it is joined', () => {
+  test('a member removed while offline is notified, and its changes are not merged', () => {
     const net = started()
     net.cut.add('cy')
     net.ask('cy', tag('unsynced'))
@@ -345,7 +345,7 @@ describe('members', () => {
     expect(tags(net, 'ann')).toEqual([])
   })
 
-  test('one that was removed ends what is queued there, too', () => {
+  test('a removed member ends its queued operations', () => {
     const net = started()
     net.cut.add('cy')
     const put: NodeRequest = {
@@ -366,7 +366,7 @@ describe('members', () => {
       expect(net.reply(id)).toMatchObject({ reason: expect.stringContaining('with a new replica name') })
   })
 
-  test('a ghost loses nothing that only it had, and nothing that was removed meanwhile returns', () => {
+  test('a removed member keeps its unique edits, and restores nothing that was deleted meanwhile', () => {
     const net = started()
     for (const each of ['old', 'gone']) net.ask('ann', tag(each))
     net.run(3000)
@@ -383,7 +383,7 @@ describe('members', () => {
     net.ask('ann', untag('gone'))
     net.ask('bob', tag('theirs'))
     net.run(60_000)
-    // It comes back under a new name, with what it had.
+    // It reopens under a new name, with its old data.
     const ghost = net.state('cy').eventual.sync.replica
     net.stop('cy')
     net.start('cy2', ['ann', 'bob'])
@@ -398,7 +398,7 @@ describe('members', () => {
   })
 })
 
-test('one member compacts what all have on disk', () => {
+test('one member compacts the changes that all have saved', () => {
   const net = started()
   for (const each of ['a', 'b'])
     net.ask('ann', {
@@ -413,7 +413,7 @@ test('one member compacts what all have on disk', () => {
   expect(net.state('bob').eventual.compactedDots).toBe(0)
 })
 
-test('the status tells who has what', () => {
+test('the status reports the progress of each peer', () => {
   const net = started()
   net.cut.add('cy')
   net.ask('ann', tag('tea'))

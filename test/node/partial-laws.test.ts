@@ -1,5 +1,5 @@
-// Random histories of servers and clients that lack fields: nobody reads what is hidden, nobody empties it, and all
-// have the rest.
+// Random histories with clients that may not read some fields. Hidden fields never leak and are never emptied, and the
+// other fields converge.
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

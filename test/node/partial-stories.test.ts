@@ -1,4 +1,4 @@
-// Peers that do not get all fields, told step by step.
+// Scripted tests of peers that may not read all fields.
 
 import { addWinsSet, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
 import { beforeEach, describe, expect, test } from 'vitest'
@@ -64,11 +64,11 @@ const add = (name: string, field: 'chat' | 'plans', word: string) =>
 const words = (name: string, field: 'chat' | 'plans'): readonly string[] =>
   [...view(Board, shownOf(net.state(name), 'eventual') as unknown as Replica<typeof Board>)[field]].sort()
 const copies = () => net.state('hub').partial.copies.size
-/** All that a node was sent, as far as it is text. */
+/** Returns the text in all messages to a node. */
 const sentTo = (name: string) => net.sent.flatMap(({ to, message }) => (to === name ? [textOf(message)] : [])).join()
 
 describe('a server', () => {
-  test('synchronizes all but the hidden fields, both ways', () => {
+  test('syncs all except the hidden fields, in both directions', () => {
     add('hub', 'chat', 'hello')
     add('hub', 'plans', 'secret')
     link('ann', ['plans'])
@@ -80,7 +80,7 @@ describe('a server', () => {
     expect(sentTo('ann')).not.toContain('secret')
   })
 
-  test('has one copy for all who get the same, none without them, and none of a class that is not concerned', () => {
+  test('keeps one partial copy per set of hidden fields, only while it has clients and only for affected data', () => {
     for (const name of ['ann', 'bob']) link(name, ['plans'])
     expect(copies()).toBe(1)
     link('cy', ['notes', 'plans'])
@@ -107,7 +107,7 @@ describe('a server', () => {
     expect(peers.get('ann')).toMatchObject({ behind: { eventual: 0, causal: 0 }, needsUpgrade: false })
   })
 
-  test('refuses asks for registers with only hidden fields, whoever asks, and answers others', () => {
+  test('refuses requests for registers with only hidden fields, and answers the rest', () => {
     link('ann', ['plans', 'price', 'stock'])
     const read = (key: string): NodeRequest => ({ kind: 'read', key })
     expect(net.ask('ann', read('safe'))).toMatchObject({ kind: 'ok' })
@@ -129,7 +129,7 @@ describe('a server', () => {
     ])
   })
 
-  test('neither says hidden weak data nor takes them', () => {
+  test('neither sends nor accepts hidden weak data', () => {
     const say = (name: string, datum: string) => net.ask(name, { kind: 'say', datum, content: `${datum} of ${name}` })
     const heard = (name: string, at: number) => net.state(name).weak.data[at]!.slots.size
     for (const datum of ['here', 'rounds']) say('hub', datum)
@@ -167,7 +167,7 @@ describe('a client', () => {
     expect(words('hub', 'plans')).toEqual(['secret'])
   })
 
-  test('tells which of its changes are dropped with a field', () => {
+  test('reports the changes that are dropped with a field', () => {
     link('ann', [])
     net.tell('ann', { kind: 'disconnected', peer: 'hub' })
     add('ann', 'chat', 'kept')
@@ -179,7 +179,7 @@ describe('a client', () => {
     expect(net.told.length).toBe(1)
   })
 
-  test('says why it cannot change a field that it cannot read', () => {
+  test('explains why it cannot change a field that it cannot read', () => {
     link('ann', ['plans'])
     expect(add('ann', 'plans', 'mine')).toMatchObject({
       kind: 'failed',
@@ -188,7 +188,7 @@ describe('a client', () => {
     expect(add('ann', 'chat', 'mine')).toMatchObject({ kind: 'ok' })
   })
 
-  test('opens storages of earlier releases, which say nothing of fields', () => {
+  test('opens storages of earlier releases, which record no hidden fields', () => {
     net.start('ann', ['hub'])
     add('ann', 'chat', 'hi')
     net.run(10)
@@ -200,7 +200,7 @@ describe('a client', () => {
 })
 
 describe('two tabs', () => {
-  test('that lack fields synchronize what both have, and one brings to the server what the other has made', () => {
+  test('that lack fields sync their common fields, and forward changes to the server for each other', () => {
     add('hub', 'plans', 'secret')
     for (const name of ['ann', 'bob']) link(name, ['plans'])
     for (const name of ['ann', 'bob']) net.tell(name, { kind: 'disconnected', peer: 'hub' })
@@ -270,7 +270,7 @@ describe('two tabs', () => {
   })
 })
 
-test('fields that are no text are hidden as others are', () => {
+test('fields of non-text types are hidden too', () => {
   const Prices = openStruct({ shown: lwwRegister(0), cost: lwwRegister(0) })
   const shop = network({ eventual: Prices, causal: Logs, strong: [], sync: { isReliable: true } })
   for (const name of ['hub', 'ann']) shop.start(name, ['hub'])

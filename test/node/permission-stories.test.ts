@@ -1,4 +1,4 @@
-// Readers between servers, and schedules of the simulator that once went wrong.
+// Read-only clients of two servers, and regression seeds of the simulator.
 
 import { addWinsSet, struct, view } from 'meldkit'
 import { runSchedule, scheduleOf, usualFaults } from 'meldkit/simulate'
@@ -24,7 +24,7 @@ describe('a reader of two servers that do not reach each other', () => {
     return { net, tags }
   }
 
-  test('shows what the one has, and does not fetch the copies of both in turn', () => {
+  test('shows the data of one, and does not alternate between their snapshots', () => {
     const { net, tags } = apart()
     net.run(20_000)
     expect([tags('one'), tags('two'), tags('reader')]).toEqual([['tea'], [], ['tea']])
@@ -33,7 +33,7 @@ describe('a reader of two servers that do not reach each other', () => {
     ).toBeLessThan(5)
   })
 
-  test('has what both have when they meet', () => {
+  test('has the data of both once they connect', () => {
     const { net, tags } = apart()
     net.run(2000)
     net.meet('one', 'two')
@@ -42,7 +42,7 @@ describe('a reader of two servers that do not reach each other', () => {
     for (const name of ['one', 'two', 'reader']) expect(tags(name).sort()).toEqual(['jam', 'tea'])
   })
 
-  test('gives up what its server has taken along for good', () => {
+  test('drops the changes that were lost with its server', () => {
     const { net, tags } = apart()
     net.run(2000)
     net.stop('one')
@@ -56,7 +56,7 @@ describe('in the simulator', () => {
   const faults = [...usualFaults, 'join'] as const
 
   test.each([375, 669, 973])(
-    'a server gets no change back that it lost in a crash, and all have the same: seed %i',
+    'replicas converge without a change that a server lost in a crash: seed %i',
     seed => {
       const scenario = permissionCluster('permissions', { faults })
       expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()

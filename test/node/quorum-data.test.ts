@@ -1,4 +1,4 @@
-// Quorum data by hand: damage, newer schemas, hostile copies, writes that are resumed, and what is not promised.
+// Scripted tests of quorum data: damage, newer schemas, invalid copies, resumed writes and the limits of the guarantee.
 
 import {
   type AnyCrdt,
@@ -61,7 +61,7 @@ function three() {
 }
 
 describe('a change that is resumed', () => {
-  test('writes what it wrote at first, so that what came over it stays', () => {
+  test('repeats its original write, so a later write stays', () => {
     const net = three()
     for (const name of ['bob', 'cy']) net.cut.add(name)
     expect(net.ask('ann', write('open'), { id: 'app' })).toBeUndefined()
@@ -87,7 +87,7 @@ describe('a change that is resumed', () => {
   })
 })
 
-test('what was under way at a member that is removed says so', () => {
+test('a running operation reports that its member was removed', () => {
   const net = three()
   net.cut.add('cy')
   net.ask('cy', write('open'), { id: 'app' })
@@ -100,7 +100,7 @@ test('what was under way at a member that is removed says so', () => {
 })
 
 describe('copies on disk', () => {
-  test('that are damaged cost this node its say, and are told', () => {
+  test('that are damaged are reported, and the node stops voting on them', () => {
     const net = three()
     for (let i = 0; i < 3; i++) net.ask('ann', vote)
     net.run(10)
@@ -116,7 +116,7 @@ describe('copies on disk', () => {
     expect(net.reply('alone')).toMatchObject({ kind: 'failed' })
   })
 
-  test('of a newer schema are kept as they are, and are read again by who knows it', () => {
+  test('of a newer schema stay unchanged, and load after an upgrade', () => {
     const net = network(optionsOf())
     net.start('ann', ['ann'])
     expect(net.ask('ann', like)).toMatchObject({ kind: 'ok' })
@@ -175,7 +175,7 @@ describe('hostile copies', () => {
     expect(kinds(heard('nowhere', bytes))).toEqual(['send'])
   })
 
-  test('that fork what is held are refused', () => {
+  test('that fork the stored history are refused', () => {
     const fork = (tag: string) => copiesOf(Old).encode(change(Old, replica(Old, 'ada'), ({ tags }) => tags.add(tag))[0])
     const message = (copy: Uint8Array) => ({ to: 'quorum', kind: 'write', name, epoch: 1, key: 'board', copy }) as const
     const first = machine.step(state, { ...now, kind: 'message', from: 'bob', message: message(fork('tea')) })
@@ -190,7 +190,7 @@ describe('hostile copies', () => {
   })
 })
 
-test('copies have the bytes that they had', () => {
+test('the stored format of copies is stable', () => {
   const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
   const door = { version: { seq: 300, writer: 'till:7/4' }, value: { is: ['open', 1.5, null] } }
   const [votes] = change(pnCounter(), replica(pnCounter(), 'till#7'), edit => edit.increment(5))
@@ -211,7 +211,7 @@ test('copies have the bytes that they had', () => {
   expect(copiesOf(register('')).decode(Buffer.from(goldens.door, 'hex'))).toEqual(door)
 })
 
-test('quorum data are not linearizable: a write under way is seen, and then not', () => {
+test('quorum data is not linearizable: an unfinished write can be read and then disappear', () => {
   const about = { kinds: ['register'], declared: { read: 1, write: 'all' }, coreNodes: 3 } as const
   const scenario = quorumCluster('one and all', { ...about, check: history => checkRegister(history) })
   const { failure } = simulate(scenario, { from: 1, seeds: 2000 })

@@ -131,7 +131,7 @@ test('damaged changes never throw, and never reach a copy or a cache', () => {
   }
 })
 
-test('a damaged log never stops the start, and costs the member its say', () => {
+test('a damaged log never fails the start, but the member stops voting on it', () => {
   const net = filled()
   net.ask('ann', sell('new'))
   const name = 'quorum/\u00010 seats'
@@ -148,7 +148,7 @@ test('a damaged log never stops the start, and costs the member its say', () => 
   }
 })
 
-test('a log has the bytes that it had', () => {
+test('the stored format of a log is stable', () => {
   const record = encodeLog([new Uint8Array([1, 2]), new Uint8Array([3])])
   expect(Buffer.from(record).toString('hex')).toMatchInlineSnapshot(`"b6459e5a03020201010203"`)
 })

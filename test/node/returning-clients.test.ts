@@ -62,7 +62,7 @@ test('text typed offline into a range that the server has deleted and compacted 
   expect([shown('one').note, shown('ann').note]).toEqual(['new', 'new'])
 })
 
-test('a letter that two have deleted is compacted alike, also by a difference', () => {
+test('a character deleted by two replicas is compacted identically, also through a diff', () => {
   const Note = text()
   const [typed] = change(Note, replica(Note, 'one'), note => note.insert(0, 'a'))
   const [ann] = change(Note, replica(Note, 'ann', typed), note => note.delete(0, 1))

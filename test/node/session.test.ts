@@ -1,4 +1,4 @@
-// Which changes a token names on a node, and when a member makes one more so that it names few.
+// The changes that a session token lists, and the empty changes with which a member keeps tokens short.
 
 import { addWinsSet, lwwRegister, type SessionToken, struct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -15,10 +15,10 @@ const add = (net: Network, name: string, tag: string) =>
     recipe: ((edit: { tags: { add(tag: string): void } }) => edit.tags.add(tag)) as never,
   })
 
-/** A token of 10 entries has ten times the characters of one, about. */
+/** The length of a token is roughly proportional to its entries. */
 const lengthOf = (token: SessionToken) => token.length
 
-test('an own change stands for all that was here before', () => {
+test('a local change stands for all changes received before it', () => {
   const net = network(options)
   const members = ['a', 'b', 'c']
   for (const name of members) net.start(name, members)
@@ -35,7 +35,7 @@ test('an own change stands for all that was here before', () => {
   expect(missingIn(net.state('b'), one)).toBe(0)
 })
 
-test('what is imported does not count as seen by a change that was made before', () => {
+test('a change does not cover data that is imported after it', () => {
   const net = network(options)
   for (const name of ['a', 'b', 'c']) {
     net.cut.add(name)
@@ -53,7 +53,7 @@ test('what is imported does not count as seen by a change that was made before',
   expect(missingIn(net.state('c'), token)).toBe(0)
 })
 
-test('members that read all the time do not make changes for each other without end', () => {
+test('members that keep reading do not trigger endless empty changes in each other', () => {
   const net = network(options)
   const members = Array.from({ length: 12 }, (_, i) => `m${i}`)
   for (const name of members) net.start(name, members)

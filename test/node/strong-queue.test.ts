@@ -1,5 +1,4 @@
-// Peers without a vote that change one register through members: each has its turn, and many changes are agreed on at
-// once.
+// Clients change one strong register through members. They take turns, and their changes are agreed in batches.
 
 import { addWinsSet, type OperationId, operationId, struct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -38,7 +37,7 @@ function started(members: readonly string[], clients: readonly string[], changeF
 
 const onlyReads: ChangeFilter = ({ from }) => (from === 'eve' ? 'It may only read.' : undefined)
 
-/** Lets all of them ask at once, and then whatever comes of it happen. */
+/** Sends a request from all clients at once, and runs the network. */
 const askAll = (net: Network, clients: readonly string[], number: number) =>
   net.tellAll(clients.map(name => [name, { kind: 'request', operation: operationId(name, number), request: add }]))
 
@@ -48,7 +47,7 @@ const resultsOf = (net: Network, clients: readonly string[]) =>
     return reply?.kind === 'ok' && reply.value.kind === 'updated' ? reply.value.result : reply
   })
 
-test('of 40 clients that change one register at once each succeeds, once', () => {
+test('40 concurrent changes of one register each succeed exactly once', () => {
   const net = started(three, names)
   for (const number of [1, 2, 3]) {
     askAll(net, names, number)
@@ -59,7 +58,7 @@ test('of 40 clients that change one register at once each succeeds, once', () =>
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 120 } } })
 })
 
-test('changes of many are agreed on together', () => {
+test('the changes of many clients are agreed in batches', () => {
   const net = started(three, names)
   askAll(net, names, 1)
   net.run(1000)
@@ -83,7 +82,7 @@ test('a client that reaches one of three members changes and reads', () => {
   expect(net.reply('look')).toMatchObject({ value: { data: { stock: 1 } } })
 })
 
-test('a client that says nothing in its turn does not hold up others for long, nor do they give up', () => {
+test('a client that is silent in its turn delays the queue only briefly, and no client gives up', () => {
   const net = started(['ann'], ['eve', 'kim'])
   for (const name of ['eve', 'kim']) net.ask(name, read)
   const name = { operation: operationId('eve', 9) as OperationId, attempt: 7, call: 1 }
@@ -101,7 +100,7 @@ test('a client that says nothing in its turn does not hold up others for long, n
   expect(net.reply('kim')).toMatchObject({ kind: 'ok' })
 })
 
-/** Lets a client ask for a turn by hand, and say nothing in it. */
+/** Requests a turn for a client, and never uses it. */
 function askSilently(net: Network, from: string, attempt: number): void {
   const name = { operation: operationId(from, 9) as OperationId, attempt, call: 1 }
   const ask = { kind: 'prepare', ballot: { counter: 1, proposer: from } } as const
@@ -112,7 +111,7 @@ function askSilently(net: Network, from: string, attempt: number): void {
   })
 }
 
-test('where turns are short, a silent client has a short one, and then comes after others', () => {
+test('a silent client gets a short turn if turns are short, and then moves to the back', () => {
   const net = started(['ann'], ['eve', 'kim', ...names])
   for (const number of [1, 2]) {
     askAll(net, names, number)
@@ -123,7 +122,7 @@ test('where turns are short, a silent client has a short one, and then comes aft
   expect(net.reply('kim')).toBeUndefined()
   net.run(110)
   expect(net.reply('kim')).toMatchObject({ value: { result: 80 } })
-  // Of two that are silent only the one that is not known for it holds up kim.
+  // Of two silent clients, only the one that was not silent before delays kim.
   askSilently(net, 'lea', 7)
   askSilently(net, 'eve', 8)
   net.ask('kim', add, { id: 'kim again' })
@@ -139,7 +138,7 @@ test('a client that may only read gets no turn to write', () => {
   expect(net.reply('kim')).toMatchObject({ kind: 'ok' })
 })
 
-test('a member that changes a register itself waits for whose turn it is, and nothing is lost', () => {
+test('a change by a member waits for the current turn, and nothing is lost', () => {
   const net = started(three, names)
   askAll(net, names, 1)
   net.tellAll(
@@ -163,7 +162,7 @@ test('clients of three members that compete are all served', () => {
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 80 } } })
 })
 
-test('where changes are judged, clients of all members are in one queue, and nothing forbidden gets there', () => {
+test('with a change filter, the clients of all members share one queue, which no forbidden change enters', () => {
   const all = [...names, 'eve']
   const net = started(three, all, onlyReads)
   for (const [at, name] of all.entries()) {
@@ -187,7 +186,7 @@ test('where changes are judged, clients of all members are in one queue, and not
   expect(net.ask('ann', read)).toMatchObject({ value: { data: { stock: 80 } } })
 })
 
-test('a member judges what a client has made of the state that it was given, whatever it says that was', () => {
+test('a member checks a change against the state that it sent, not the base that the client claims', () => {
   const told: unknown[] = []
   const net = started(three, ['kim', 'eve'], ({ from, data }) => void told.push([from, data]))
   for (const name of ['kim', 'eve'])
@@ -218,7 +217,7 @@ test('a member judges what a client has made of the state that it was given, wha
   expect(told).toEqual([['eve', ['stock']]])
 })
 
-test('clients of a member go on when the member that has the queue is gone', () => {
+test('clients continue when the member with the queue is down', () => {
   const net = started(three, ['kim', 'lea'])
   for (const member of ['ann', 'cy'])
     for (const name of ['kim', 'lea']) net.cutPairs.add([member, name].sort().join(' '))

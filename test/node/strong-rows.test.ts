@@ -1,4 +1,4 @@
-// The logs, differences and records of strong maps, and what a member does with messages that no right client sends.
+// The logs, differences and records of strong maps, and how a member handles invalid messages.
 
 import { DecodeError, decode, type Edit, lwwMap, operationId, struct, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'

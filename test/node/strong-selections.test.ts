@@ -81,7 +81,7 @@ test('a right guess of a hidden row is answered like a wrong one', () => {
   expect(answers(right).join()).not.toContain('secret')
 })
 
-test('a client of release 0.1 is told to update', () => {
+test('a client of release 0.1 is asked to upgrade', () => {
   for (const kind of ['ask', 'proxy ask']) {
     const old = { ...about, kind, epoch: 1, ask: { kind: 'prepare', ballot: ballotOf(1, 'eve') } } as NodeMessage
     expect(member({ hasOutbox: false }).ask(old)).toMatchObject([

@@ -1,4 +1,4 @@
-// Members of several versions of a program: what one of them does not know is kept and carried over all the same.
+// Members with different schemas keep and transfer the fields that they do not declare.
 
 import { addWinsSet, quorum, register, struct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -29,7 +29,7 @@ function halfUpgraded(): Network {
   return net
 }
 
-test('a member with an older schema leaves nothing behind when it carries out a change of members', () => {
+test('a membership change by a member with an older schema transfers all fields', () => {
   const net = halfUpgraded()
   for (const name of ['dan', 'eve']) net.start(name, [])
   net.run(10)
@@ -41,7 +41,7 @@ test('a member with an older schema leaves nothing behind when it carries out a 
   expect(net.ask('eve', { kind: 'quorum', key: 'theme' })).toMatchObject({ value: { value: 'dark' } })
 })
 
-test('strong data go over to members that do not know them, and are there once those were upgraded', () => {
+test('strong fields move to members that do not declare them, and appear after an upgrade', () => {
   const net = network(second)
   for (const name of members) net.start(name, members)
   net.run(50)
@@ -61,7 +61,7 @@ test('strong data go over to members that do not know them, and are there once t
   expect(net.ask('fay', read('orders'))).toMatchObject({ value: { data: { orders: 7 } } })
 })
 
-test('strong data that left the schema of all members are carried over, and come back with it', () => {
+test('strong fields that no member declares are transferred, and reappear when declared again', () => {
   const net = network(second)
   for (const name of members) net.start(name, members)
   net.run(50)

@@ -1,4 +1,4 @@
-// Weak data between nodes, told step by step: who is told what, at which cost, and what hostile peers can do.
+// Scripted tests of weak data: delivery, message counts, expiry and misbehaving peers.
 
 import { type Json, struct } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -18,7 +18,7 @@ const data: readonly WeakTimes[] = [
   { ...times, name: 'spot', isRepeated: false, gatherMs: 100 },
 ]
 
-/** All of it is repeated only every few minutes. */
+/** These values are refreshed only every few minutes. */
 const lasting = { weak: data.map(datum => ({ ...datum, expireMs: 600_000 })) }
 
 function room(more: Partial<Parameters<typeof network>[0]> = {}): Network {
@@ -29,7 +29,7 @@ function room(more: Partial<Parameters<typeof network>[0]> = {}): Network {
 const todayMs = 1_900_000_000_000
 const yearMs = 31_536_000_000
 
-/** Everybody hears everybody. */
+/** Connects every node to every other. */
 function mesh(names: readonly string[], more?: Parameters<typeof room>[0]): Network {
   const net = room(more)
   for (const name of names) net.skewMs.set(name, todayMs)
@@ -38,7 +38,7 @@ function mesh(names: readonly string[], more?: Parameters<typeof room>[0]): Netw
   return net
 }
 
-/** All hear the hub, and nobody else. */
+/** Connects each node only to the hub. */
 function star(names: readonly string[]): Network {
   const net = room()
   for (const name of ['hub', ...names]) net.skewMs.set(name, todayMs)
@@ -48,14 +48,14 @@ function star(names: readonly string[]): Network {
   return net
 }
 
-/** The connection between two ends, and both are told. */
+/** Ends a connection, and notifies both nodes. */
 function lose(net: Network, a: string, b: string): void {
   net.cutPairs.add(pairOf(a, b))
   net.tell(a, { kind: 'disconnected', peer: b })
   net.tell(b, { kind: 'disconnected', peer: a })
 }
 
-/** They are connected again. */
+/** Reconnects two nodes. */
 function find(net: Network, a: string, b: string): void {
   net.cutPairs.delete(pairOf(a, b))
   net.tell(a, { kind: 'connected', peer: b })
@@ -78,8 +78,8 @@ const countSent = (net: Network, run: () => void): number => {
   return weakSent(net).length - before
 }
 
-describe('what a writer says', () => {
-  test('comes to all, also over others, and neither back to the writer nor to who has told it', () => {
+describe('a weak value', () => {
+  test('reaches all nodes, also indirectly, and is not echoed to its writer or sender', () => {
     const net = star(['ann', 'bob', 'cy'])
     const count = countSent(net, () => {
       say(net, 'ann', 'hi')
@@ -92,7 +92,7 @@ describe('what a writer says', () => {
     for (const name of ['hub', 'ann', 'bob', 'cy']) expect(shown(net, name)).toEqual({})
   })
 
-  test('is passed on by nobody where everybody hears everybody, after the first time', () => {
+  test('is forwarded only the first time in a full mesh', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
     const net = mesh(names)
     for (const name of names) say(net, name, 0)
@@ -107,7 +107,7 @@ describe('what a writer says', () => {
     for (const name of names) expect(shown(net, name).c).toBe(20)
   })
 
-  test('is passed on again when the way to the writer is lost', () => {
+  test('is forwarded again when the direct connection to its writer is lost', () => {
     const net = mesh(['ann', 'bob', 'cy'])
     for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
     net.run(50)
@@ -117,7 +117,7 @@ describe('what a writer says', () => {
     expect(shown(net, 'bob').ann).toBe(1)
   })
 
-  test('goes in one message for all data of a time, and the last counts', () => {
+  test('is batched with simultaneous writes, of which the last one wins', () => {
     const net = mesh(['ann', 'bob'])
     const count = countSent(net, () => {
       for (let i = 0; i < 10; i++) {
@@ -131,7 +131,7 @@ describe('what a writer says', () => {
     expect([shown(net, 'bob'), shown(net, 'bob', 'spot')]).toEqual([{ ann: 'x' }, { ann: 9 }])
   })
 
-  test('is passed on with that of many others in one message, the same for all', () => {
+  test('is forwarded with those of many writers in one shared message', () => {
     const names = Array.from({ length: 30 }, (_, i) => `user ${i}`)
     const net = star(names)
     for (const name of names) say(net, name, 0)
@@ -140,14 +140,14 @@ describe('what a writer says', () => {
     for (const name of names) say(net, name, { at: name })
     net.run(500)
     const sent = weakSent(net).slice(before)
-    // The first leaves at once, all others together.
+    // The first is sent immediately, and the rest as a batch.
     expect(sent.length).toBeLessThanOrEqual(3 * names.length)
     const passedOn = sent.flatMap(({ from, message }) => (from === 'hub' ? [(message as WeakMessage).news] : []))
     expect(new Set(passedOn.slice(-names.length).map(news => JSON.stringify(news))).size).toBe(1)
     expect(shown(net, 'user 7')).toEqual(Object.fromEntries(names.map(name => [name, { at: name }])))
   })
 
-  test('lasts while the writer repeats it, at three or four messages a peer in the time of expiry', () => {
+  test('lasts while its writer refreshes it, with three or four messages per peer and expiry period', () => {
     const net = mesh(['ann', 'bob'])
     say(net, 'ann', 'hi')
     net.run(50)
@@ -162,7 +162,7 @@ describe('what a writer says', () => {
     expect(shown(net, 'bob')).toEqual({})
   })
 
-  test('is told to who comes later with its age', () => {
+  test('is sent with its age to a peer that connects later', () => {
     const net = star(['ann'])
     say(net, 'ann', 'here', 'spot')
     net.run(10_000)
@@ -174,7 +174,7 @@ describe('what a writer says', () => {
   })
 })
 
-test('who wakes from sleep neither shows nor tells what has long expired, though its monotonic clock stood still', () => {
+test('after sleep, a node neither shows nor sends expired values, although its monotonic clock stopped', () => {
   const net = star(['ann', 'bob', 'laptop'])
   say(net, 'ann', 'hi')
   say(net, 'laptop', 'mine')
@@ -192,7 +192,7 @@ test('who wakes from sleep neither shows nor tells what has long expired, though
   for (const name of ['laptop', 'hub', 'bob']) expect(shown(net, name)).toEqual({ laptop: 'mine' })
 })
 
-test('all that is live of a datum can be kept elsewhere as bytes, and taken in by who was never connected', () => {
+test('the live values of a field can be exported as bytes, and imported by an unconnected node', () => {
   const net = star(['ann', 'bob'])
   say(net, 'ann', 'hi')
   say(net, 'bob', 'there')
@@ -212,8 +212,8 @@ test('all that is live of a datum can be kept elsewhere as bytes, and taken in b
   expect(shown(other, 'cy')).toEqual({})
 })
 
-describe('a writer whose connection ends without a goodbye', () => {
-  /** All that was shown of a writer since, told by whether it was. */
+describe('a writer that disconnects without notice', () => {
+  /** Samples the visibility of a writer over some time. */
   const watch = (net: Network, name: string, writer: string, ms: number) => {
     const seen: boolean[] = []
     for (let i = 0; i < ms; i += 50) {
@@ -234,7 +234,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     for (const name of ['hub', 'bob', 'cy']) expect(shown(net, name)).toEqual({ ann: 'hi' })
     net.run(200)
     for (const name of ['hub', 'bob', 'cy']) expect(shown(net, name)).toEqual({})
-    // What a store does not repeat does not end with it either.
+    // A value that is not refreshed does not depend on its writer's connection.
     expect(shown(net, 'bob', 'spot')).toEqual({ ann: 'there' })
   })
 
@@ -250,7 +250,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     }
   })
 
-  test('is shown again at once when it reconnects later, with what it says by then', () => {
+  test('reappears immediately with its current value when it reconnects later', () => {
     const net = star(['ann', 'bob'])
     say(net, 'ann', 'hi')
     net.run(50)
@@ -262,7 +262,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name)).toEqual({ ann: 'hi' })
   })
 
-  test('stays where another peer still hears it, and goes everywhere when nobody does', () => {
+  test('stays while another peer is connected to it, and then disappears everywhere', () => {
     const net = mesh(['ann', 'bob', 'cy'])
     for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
     net.run(50)
@@ -275,7 +275,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     for (const name of ['bob', 'cy']) expect(shown(net, name)).toEqual({ bob: 0, cy: 0 })
   })
 
-  test('stays without a flicker though it seldom repeats what it says', () => {
+  test('does not flicker even if it rarely refreshes its value', () => {
     const net = mesh(['ann', 'bob', 'cy'], lasting)
     say(net, 'ann', 0)
     net.run(50)
@@ -298,7 +298,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     expect(watch(net, 'bob', 'ann', 20_000)).not.toContain(false)
   })
 
-  test('goes after five seconds though others had told of it before it connected', () => {
+  test('disappears after five seconds, even if its value was forwarded before it connected', () => {
     const net = star(['bob', 'cy'])
     net.skewMs.set('ann', todayMs)
     net.start('ann', ['bob'])
@@ -316,7 +316,7 @@ describe('a writer whose connection ends without a goodbye', () => {
     for (const name of ['hub', 'cy']) expect(shown(net, name)).toEqual({})
   })
 
-  test('goes after five seconds though two peers lose it at once', () => {
+  test('disappears after five seconds, even if two peers lose it at once', () => {
     const net = mesh(['ann', 'bob', 'cy'])
     for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
     net.run(50)
@@ -327,7 +327,7 @@ describe('a writer whose connection ends without a goodbye', () => {
   })
 })
 
-test('nobody shows a writer for long that is gone, whoever still has word of it on the way', () => {
+test('a stopped writer soon disappears everywhere, despite messages still in flight', () => {
   for (let seed = 1; seed <= byDepth(100, 1000, 10_000); seed++) {
     let salt = 0
     const draw = (below: number) => randomBits(seed, 0, ++salt) % below
@@ -356,15 +356,15 @@ test('nobody shows a writer for long that is gone, whoever still has word of it 
   }
 })
 
-describe('a writer that starts again', () => {
-  test('is heard at once, though its clock was set back by a year', () => {
+describe('a restarted writer', () => {
+  test('is shown immediately, even if its clock was set back by a year', () => {
     const net = star(['ann', 'bob', 'cy'])
     say(net, 'ann', 'old')
     net.run(50)
     net.stop('ann')
     net.skewMs.set('ann', todayMs - yearMs)
     net.start('ann', ['hub'])
-    // Before it has heard anybody.
+    // It writes before it has received anything.
     net.cut.add('ann')
     say(net, 'ann', 'new')
     net.cut.delete('ann')
@@ -372,7 +372,7 @@ describe('a writer that starts again', () => {
     for (const name of ['ann', 'hub', 'bob', 'cy']) expect(shown(net, name)).toEqual({ ann: 'new' })
   })
 
-  test('and says nothing is not shown for what it said before', () => {
+  test('that writes nothing is not shown with its old value', () => {
     const net = star(['ann', 'bob'])
     say(net, 'ann', 'hi')
     net.run(50)
@@ -382,7 +382,7 @@ describe('a writer that starts again', () => {
     for (const name of ['hub', 'bob']) expect(shown(net, name)).toEqual({})
   })
 
-  test('is heard by who remembers it, though the one between them has forgotten', () => {
+  test('reaches a peer that remembers its old value, through one that does not', () => {
     const net = star(['ann', 'bob'])
     say(net, 'ann', 'old')
     net.run(50)
@@ -397,7 +397,7 @@ describe('a writer that starts again', () => {
     expect(shown(net, 'bob')).toEqual({ ann: 'new' })
   })
 
-  test('does not say what it said in an earlier life, though it sees it', () => {
+  test('does not refresh the value of its previous instance, although it sees it', () => {
     const net = star(['ann', 'bob'])
     say(net, 'ann', 'old')
     net.run(50)
@@ -411,7 +411,7 @@ describe('a writer that starts again', () => {
 })
 
 describe('a hostile peer', () => {
-  /** What the peer says, in the lives of both. */
+  /** Delivers a message from the peer, with valid sessions. */
   const hostile = (
     net: Network,
     from: string,
@@ -434,7 +434,7 @@ describe('a hostile peer', () => {
   let number = 1_000_000
   const slot = { stamp: 1, beat: 0, ageMs: 0, content: 'forged' }
 
-  test('says nothing in the name of who is connected', () => {
+  test('cannot write in the name of a connected writer', () => {
     const net = star(['ann', 'eve', 'bob'])
     say(net, 'ann', 'hi')
     net.run(50)
@@ -446,7 +446,7 @@ describe('a hostile peer', () => {
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name)).toEqual({ ann: 'still here' })
   })
 
-  test('does not keep alive what nobody repeats, by saying something later in the name of its writer', () => {
+  test('cannot keep a value alive by forging a later write', () => {
     const net = star(['ann', 'eve', 'bob'])
     say(net, 'ann', 'here', 'spot')
     net.run(10_000)
@@ -457,7 +457,7 @@ describe('a hostile peer', () => {
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name, 'spot')).toEqual({})
   })
 
-  test('with a stamp from the end of time is passed over; with one of some years ahead it is overtaken by the next', () => {
+  test('is ignored with a far-future timestamp, and is overwritten if it is a few years ahead', () => {
     const net = star(['ann', 'eve'])
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ghost', stamp: 0xbffffffffffff }])
     expect(net.notes).toContain('weak stamp too far ahead')
@@ -469,14 +469,14 @@ describe('a hostile peer', () => {
     net.run(50)
     const slots = shownOf(net.state('hub').weak.data[0] as WeakDatum, net.nowMs()).slots
     expect(latestOf(slots, undefined)).toBe('later')
-    // Once all that is over, stamps are those of clocks again.
+    // After that value has expired, timestamps follow the clock again.
     say(net, 'ann', undefined)
     net.run(30_000)
     say(net, 'ann', 'now')
     expect(shownOf(net.state('ann').weak.data[0] as WeakDatum, net.nowMs()).slots[0]?.stamp).toBeLessThan(stamp)
   })
 
-  test('fills no memory: there are so many writers and no more, and who has left makes room', () => {
+  test('cannot exceed the limit on writers, and departed writers make room', () => {
     const net = star(['ann', 'eve'])
     hostile(
       net,
@@ -493,7 +493,7 @@ describe('a hostile peer', () => {
     expect(net.state('hub').weak.data[0]?.slots.size).toBe(50)
   })
 
-  test('is passed over where the application forbids it, or nobody knows the datum', () => {
+  test('is ignored if the application forbids its write, or the field is unknown', () => {
     const net = room({ changeFilter: ({ writers: [writer], from }) => (writer === from ? undefined : 'not yours') })
     net.start('hub', ['hub'])
     net.start('eve', ['hub'])
@@ -507,7 +507,7 @@ describe('a hostile peer', () => {
     expect(net.notes).toContain('weak slot forbidden')
   })
 
-  test('that has repeated itself more often than can be counted is gone like others', () => {
+  test('that has exhausted its refresh counter expires like any writer', () => {
     const net = star(['eve', 'bob'])
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'eve', beat: Number.MAX_SAFE_INTEGER }])
     net.run(50)
@@ -520,7 +520,7 @@ describe('a hostile peer', () => {
     expect(shown(net, 'bob')).toEqual({})
   })
 
-  test('says nothing twice, and nothing of another life', () => {
+  test('cannot replay a message, or use another session', () => {
     const net = star(['ann', 'eve'])
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ghost' }])
     number -= 2
@@ -530,7 +530,7 @@ describe('a hostile peer', () => {
   })
 })
 
-test('after many changes by many lives of writers there is no more than after few', () => {
+test('memory and messages do not grow with the number of changes and restarts', () => {
   const net = star(['bob'])
   const sizes = () => {
     const { data, peers } = net.state('hub').weak
@@ -545,7 +545,7 @@ test('after many changes by many lives of writers there is no more than after fe
       for (let i = 0; i < 100; i++) say(net, name, i)
       net.run(1)
     })
-    // One message to the hub, and one on to each of those that are there.
+    // One message to the hub, and one to each connected peer.
     expect(count).toBeLessThanOrEqual(4)
     net.stop(name)
     net.tell('hub', { kind: 'disconnected', peer: name })
@@ -553,7 +553,7 @@ test('after many changes by many lives of writers there is no more than after fe
     most = Math.max(most, sizes().slots)
     net.sent.length = 0
   }
-  // A writer a second, each kept for twice the time in which it expires.
+  // One writer per second, each kept for twice its expiry time.
   expect(most).toBeLessThanOrEqual(26)
   net.run(30_000)
   expect(sizes()).toEqual({ slots: 0, news: 0, peers: 1 })

@@ -1,4 +1,4 @@
-// Messages of nodes as bytes: what is written is read, and nothing else is.
+// The encoding of node messages: round trips, stable bytes and damaged input.
 
 import { addWinsSet, DecodeError, emptyContext, operationId, struct, versionVector } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -177,7 +177,7 @@ describe('every message', () => {
   })
 })
 
-test('damaged messages are refused, or say something else, and never throw anything else', () => {
+test('a damaged message decodes to another one or throws DecodeError', () => {
   const dice = diceFrom(seed)
   for (const message of messages) {
     const encoded = encodeMessage(message)
@@ -198,7 +198,7 @@ test('an acknowledgement takes at most 20 bytes besides its vector', () => {
   expect(encodeMessage({ to: 'causal', sync: { ...ack, saved: versionVector({}) } }).length).toBeLessThanOrEqual(22)
 })
 
-test('weak data have bytes that stay, and stay small', () => {
+test('the encoding of weak data is stable and small', () => {
   const message: NodeMessage = {
     ...weak,
     session: 5,
@@ -214,7 +214,7 @@ test('weak data have bytes that stay, and stay small', () => {
   expect(() => decodeNews(encodeNews([{ datum: 'where', slots: [{ ...slot, stamp: 2 ** 52 }] }]))).toThrow(/stamp/)
 })
 
-test('a kind of message that only a newer program knows is told apart from damage', () => {
+test('a message kind of a newer release is distinguished from damage', () => {
   const bytes = encodeMessage({ to: 'members', epoch: 7 })
   expect(() => decodeMessage(bytes.with(1, 63))).toThrow(expect.objectContaining({ code: 'upgrade' }))
 })
@@ -233,7 +233,7 @@ test('a record of an acceptor with a flipped bit is refused', () => {
   }
 })
 
-test('what nodes say to each other is canonical', () => {
+test('messages between nodes have a canonical encoding', () => {
   const net = network({ eventual: Tags, causal: Tags, strong: ['stock'] })
   for (const each of ['ann', 'bob', 'cy']) net.start(each, ['ann', 'bob', 'cy'])
   net.ask('ann', {

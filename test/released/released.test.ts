@@ -1,8 +1,10 @@
-// What released versions have written opens completely. A folder for each version with another format, named after its
-// first commit: the storages of three members, in written.json what they showed, an export, and encoded replicas and
-// deltas, and in visits the storage of a server with 300 page views. stream.json has a snapshot of an engine's stream
-// and the messages after it, with the data of the export and, last, a change that gives a field another type. Only
-// 4cafbd4 has visits and stream.json. shop.test.ts opens the rest of 0ea9a66.
+// Data written by released versions opens completely.
+//
+// Each format has a folder, named after its first commit. It holds the storages of three members, their values in
+// written.json, an export, and encoded replicas and deltas. shop.test.ts opens the rest of 0ea9a66.
+//
+// Only 4cafbd4 has `visits`, the storage of a server with 300 page views, and stream.json. That has a snapshot of an
+// engine's stream and the later messages: the data of the export, then a change that gives a field another type.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -41,7 +43,7 @@ const writtenBy = (version: string) => JSON.parse(readFileSync(join(folder, vers
 const first = '4cafbd4'
 const bytes = (text: string) => new Uint8Array(Buffer.from(text, 'base64'))
 
-/** What the guarantees of the schema need of their handles. */
+/** The parts of a handle that these tests use, for all guarantees. */
 interface Handle {
   readonly value: unknown
   readonly read?: (options: object) => Promise<Outcome<unknown>>

@@ -239,7 +239,7 @@ describe('formats', () => {
   const counter = { name: 'x', type: pnCounter() }
   const bytes = encode(counter.type, replica(counter.type, 'a'))
 
-  test('strong data without a layout tells its type by its value', () => {
+  test('the type of strong data without a layout is inferred from its value', () => {
     const fitting = (x: Uint8Array | number) =>
       [pnCounter(), gCounter(), register(0)].map(type => !conflictIn([{ name: 'x', type }], { x }, undefined))
     expect([bytes, 5, bytes.slice(1)].map(fitting)).toEqual([

@@ -23,7 +23,7 @@ describe.each([
   ['declares, with strong: true', all, { read, strong: true }],
 ] as const)('if the server %s the hidden fields', (_, serverSchema, permissions) => {
   test.each(['audit', 'buyers'])(
-    'a client uses the others until %s has data, and never gets or writes a hidden one',
+    'a client uses the visible fields until %s has data, and never gets or writes a hidden one',
     withVersions(async ({ start, pass, wait }, field) => {
       const [net, members] = [address(), ['server']]
       await start(serverSchema, 'server', { members, peers: [net.listen()], ...restricting(permissions) })

@@ -1,4 +1,4 @@
-// A change that is too long for one message: small ones go on beside it, also when connections break.
+// Small changes overtake a change that is too long for one message, even if connections break.
 
 import { equal, list, lwwMap, lwwRegister, openStruct, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -35,7 +35,7 @@ function written(what: What, delivery: 'arrival' | 'causal', from: 'client' | 's
   return { ...net, connect, to: from === 'client' ? 'server' : 'client' }
 }
 
-test('what the whole has seen is told with its first part only: of many writers that is long, too', () => {
+test('only the first part carries the causal context, which is long with many writers', () => {
   const net = written('photo', 'arrival', 'server')
   const heads: boolean[] = []
   for (let letter = net.letters.shift(); letter !== undefined; letter = net.letters.shift()) {
@@ -72,7 +72,7 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
     expect(equal(Page, net.replica('client'), net.replica('server'))).toBe(true)
   })
 
-  test('comes before what follows it in causal data', () => {
+  test('arrives before later changes in causal data', () => {
     const net = written(what, 'causal', from)
     const before = net.replica(net.to)
     for (let letter = net.letters.shift(); letter !== undefined; letter = net.letters.shift()) {
@@ -86,7 +86,7 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
     expect(equal(Page, net.replica('client'), net.replica('server'))).toBe(true)
   })
 
-  test('is sent again where its connection broke, and arrives', () => {
+  test('is resent after a broken connection', () => {
     const net = written(what, 'arrival', from)
     for (let i = 0; i < 5; i++) net.deliver(net.letters.shift() as (typeof net.letters)[0])
     net.letters.length = 0

@@ -1,4 +1,4 @@
-// A peer that is far behind, step by step: what it gets, in how many bytes, and what happens when messages are lost.
+// Scripted tests of a peer that is far behind: its messages, their size, and message loss.
 
 import {
   type AnyCrdt,
@@ -27,7 +27,7 @@ const full: Delta<typeof Board> = change(Board, replica(Board, 'maker'), ({ todo
   for (let i = 0; i < entries; i++) todos.set(`todo-${i}`, `text of ${i}`)
 })[0]
 
-/** Alice and Bob start with what is on their disks, after so much was lost of every kind of message. */
+/** Starts Alice and Bob from their disks, on a network that drops the messages matching `isLost`. */
 function meeting(disks: readonly (Delta<typeof Board> | undefined)[], isLost?: (letter: Letter) => boolean) {
   const net = network(Board, [], 'causal')
   const names = ['alice', 'bob']
@@ -108,7 +108,7 @@ describe('a peer that has nothing', () => {
   })
 })
 
-describe('two that were apart, without logs', () => {
+describe('two diverged replicas without logs', () => {
   const copy = (id: string) => replica(Board, id, decode(Board, encode(Board, full)))
   const [left] = change(Board, copy('carol'), ({ todos, tags, likes }) => {
     for (let i = 0; i < 8; i++) todos.set(`new ${i}`, 'tea')
@@ -125,7 +125,7 @@ describe('two that were apart, without logs', () => {
     ['one lacks ten', left, full],
     ['the other lacks ten', full, left],
     ['both lack some', left, right],
-  ] as const)('%s: a few questions, and the exact difference', (_, one, other) => {
+  ] as const)('%s: a few queries find the exact difference', (_, one, other) => {
     const { bytes, kinds, isOne } = meeting([one, other])
     console.log(`${entries} entries, ${bytes} bytes.`, kinds)
     expect(isOne).toBe(true)
@@ -140,7 +140,7 @@ describe('two that were apart, without logs', () => {
     expect(meeting([left, right], ({ message }) => message.kind === 'answer' && lost()).isOne).toBe(true)
   })
 
-  test('while one goes on changing', () => {
+  test('converge while one keeps writing', () => {
     const net = network(Board, [], 'causal')
     const names = ['alice', 'bob']
     net.start('alice', left, names)
@@ -154,11 +154,11 @@ describe('two that were apart, without logs', () => {
   })
 })
 
-describe('programs of two versions', () => {
+describe('two schema versions', () => {
   const Later = openStruct({ ...(Object.fromEntries(Board.children) as typeof fields), note: lwwRegister('') })
   const fields = { likes: pnCounter(), tags: addWinsSet<string>(), todos: lwwMap<string>() }
 
-  test('what cannot be read yet is not joined, and the peer is known to need an upgrade', () => {
+  test('unreadable data is not merged, and sets needsUpgrade', () => {
     const [noted] = change(Later, replica(Later, 'carol', decode(Later, encode(Board, full))), ({ note }) =>
       note.set('hi'),
     )

@@ -13,7 +13,7 @@ const faults: readonly FaultKind[] = ['crash', 'loss', 'delay', 'reordering', 'd
 
 const noLog = replica(Tags, 'nobody').log
 
-/** Replicas whose logs reach nowhere. */
+/** Replicas that keep no delta log. */
 const forgetful = tampered({
   state: after => (after.replica.log === noLog ? after : { ...after, replica: { ...after.replica, log: noLog } }),
 })

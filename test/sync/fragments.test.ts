@@ -1,5 +1,4 @@
-// Large states in parts: whatever the order in which they come, they are put together beside the replica to just what
-// was sent.
+// The fragments of a large state assemble to exactly that state, in any order.
 
 import {
   type AnyCrdt,
@@ -63,7 +62,7 @@ function board(entries: number): Board {
   })[0]
 }
 
-test.each(goldenTypes)('%s: the parts of a state make the state, in any order', name => {
+test.each(goldenTypes)('%s: fragments assemble to the state, in any order', name => {
   const type = typeOf(name)
   for (let seed = 1; seed <= byDepth(1, 1, 100); seed++)
     for (const version of history(name, 700 + seed, 12).slice(0, 3) as readonly Delta<AnyCrdt>[])
@@ -78,7 +77,7 @@ test.each(goldenTypes)('%s: the parts of a state make the state, in any order', 
 describe('a large state', () => {
   const version = board(byDepth(6000, 6000, 100_000))
 
-  test('comes in parts of few entries, all together not much longer than its bytes', () => {
+  test('is split into small fragments, which together are not much larger than its encoding', () => {
     const fragments = allFragments(Board, version)
     const bytes = fragments.reduce((sum, { length }) => sum + length, 0)
     const ratio = bytes / encode(Board, version).length
@@ -88,7 +87,7 @@ describe('a large state', () => {
     expect(Math.max(...fragments.map(({ length }) => length))).toBeLessThan(64 * 1024)
   })
 
-  test('is not there before the last part is, whichever that is, and a part may come twice', () => {
+  test('is complete only with all fragments, and tolerates duplicates', () => {
     const fragments = allFragments(Board, version)
     const last = fragments.length - 1
     for (const missing of [0, 3, last]) {
@@ -100,7 +99,7 @@ describe('a large state', () => {
     }
   })
 
-  test('is merged into an empty replica by taking it, and into another one as its bytes are', () => {
+  test('is adopted by an empty replica, and merges into another one like its encoding', () => {
     const whole = assembled(together(Board, version, numbers => numbers)) as Board
     const fresh = merge(Board, replica(Board, 'bob'), whole)
     expect(fresh.state[2]).toBe(whole.state[2])
@@ -108,7 +107,7 @@ describe('a large state', () => {
     expect(same(Board, merge(Board, busy, whole), merge(Board, busy, decode(Board, encode(Board, version))))).toBe(true)
   })
 
-  test('with long values comes in parts of fewer entries', () => {
+  test('with long values gets fewer entries per fragment', () => {
     const Texts = orMap(lwwRegister(''))
     const [long] = change(Texts, replica(Texts, 'alice'), map => {
       for (let i = 0; i < 60; i++) map.at(`text ${i}`).set('x'.repeat(10_000))
@@ -128,7 +127,7 @@ describe('a large state', () => {
   })
 })
 
-test('a long text to which many writers added a little is not cut: each letter would wait for that of another writer', () => {
+test('a long text with small additions by many writers is not split, since its fragments would depend on each other', () => {
   const Notes = text()
   let version = replica(Notes, 'writer-0')
   for (let i = 1; i <= 700; i++) {

@@ -1,4 +1,4 @@
-// Clients that come with nothing: what they get is made once for all of them.
+// Empty clients share one encoded snapshot.
 
 import { equal, type ListEdit, list, lwwMap, type TextEdit, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { network } from './support/by-hand'
 
 const Rows = lwwMap<number>()
 
-/** A server with so many rows, and how many rows were encoded until now. */
+/** Returns a server with some rows, and a count of the rows encoded so far. */
 function served(rows: number) {
   let encoded = 0
   const type: typeof Rows = {
@@ -39,7 +39,7 @@ function served(rows: number) {
 const names = Array.from({ length: 50 }, (_, i) => `client-${i}`)
 
 describe('50 clients that join', () => {
-  test('get one encoding of the state, which is let go when they have it', () => {
+  test('share one snapshot, which is released once they have it', () => {
     const server = served(1000)
     for (const name of names) server.join(name)
     server.run()
@@ -50,7 +50,7 @@ describe('50 clients that join', () => {
     expect(server.whole()).toBeUndefined()
   })
 
-  test('get the same one while others write, and what is new behind it', () => {
+  test('share the snapshot during writes, and receive newer changes after it', () => {
     const server = served(1000)
     for (const [i, name] of names.entries()) {
       server.join(name)
@@ -77,7 +77,7 @@ describe('10 clients that join a long text or list', () => {
     { name: 'list', type: list<number>(), make: (edit: ListEdit<number>) => edit.push(...Array(11_000).keys()) },
   ]
 
-  test.each(longs)('get one encoding of a $name in parts, and so do those that are there', ({ type, make }) => {
+  test.each(longs)('share the fragments of a $name, as do connected clients', ({ type, make }) => {
     let encoded = 0
     const counting = {
       ...type,

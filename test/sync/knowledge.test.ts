@@ -1,4 +1,4 @@
-// What is known of others: what they have saved, in which epoch, and what of it counts.
+// The reports of saved changes, and which of them count for stability.
 
 import { counterOf, pnCounter, type ReplicaId, stableVector, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -17,7 +17,7 @@ function pair() {
   return { net, stable, like: () => net.change('alice', likes => likes.increment(1)) }
 }
 
-test('joined is not saved: a change is stable when all members have told that it is on their disks', () => {
+test('a change is stable only after all members have reported it as saved', () => {
   const { net, stable, like } = pair()
   like()
   net.run()
@@ -29,7 +29,7 @@ test('joined is not saved: a change is stable when all members have told that it
   expect(stable()).toBe(1)
 })
 
-test('what is saved is told soon, with many writes as one', () => {
+test('saves are reported promptly, and in batches', () => {
   const { net, stable, like } = pair()
   for (let i = 0; i < 10; i++) {
     like()
@@ -44,7 +44,7 @@ test('what is saved is told soon, with many writes as one', () => {
   expect(stable()).toBe(10)
 })
 
-test('what strangers have saved, and what was said in another epoch, does not count', () => {
+test('reports from non-members and from other epochs do not count', () => {
   const { net, stable, like } = pair()
   net.start('carol')
   net.run()
@@ -63,14 +63,14 @@ test('what strangers have saved, and what was said in another epoch, does not co
   expect(net.state('alice').matrix).toMatchObject({ epoch: 2, rows: { ids: ['alice'] } })
 })
 
-test('news of an earlier epoch does not bring it back', () => {
+test('an earlier epoch is ignored', () => {
   const { net } = pair()
   net.step('alice', { kind: 'members', members: ['alice', 'bob', 'carol'], epoch: 2 })
   expect(net.step('alice', { kind: 'members', members: ['alice'], epoch: 1 })).toEqual([])
   expect(net.state('alice').matrix.epoch).toBe(2)
 })
 
-test('a member that comes back with less on its disk counts for what it has', () => {
+test('a member that restarts with less data counts only for that data', () => {
   const { net, stable, like } = pair()
   like()
   net.run()

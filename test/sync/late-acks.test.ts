@@ -1,4 +1,4 @@
-// When clients acknowledge what their server sends.
+// The timing of clients' acknowledgements.
 
 import { pnCounter, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -6,11 +6,11 @@ import { countDots } from '../../src/clocks/causal-context'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { type Letter, network } from './support/by-hand'
 
-test('clients that have heard the same acknowledge it at different times', () => {
+test('clients acknowledge the same message at different times', () => {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
   const clients = Array.from({ length: 5 }, (_, i) => `client-${i}`)
   for (const name of clients) {
-    // Each life draws the next random number: these are far apart.
+    // Each start draws the next random number, so many starts spread the sessions.
     for (let i = 0; i < 200; i++) net.start(name)
     net.step('server', { kind: 'connected', peer: name, role: 'client' })
     net.step(name, { kind: 'connected', peer: 'server', role: 'server' })
@@ -32,7 +32,7 @@ test('clients that have heard the same acknowledge it at different times', () =>
   expect(ackedAt[0]).toBeGreaterThanOrEqual(750)
 })
 
-test('a member acknowledges what it has saved while the handshakes were under way', () => {
+test('a member reports the changes that it saved during the handshake', () => {
   const net = network(pnCounter(), ['ann', 'bob'], 'arrival', { isReliable: true })
   net.change('ann', edit => edit.increment(1))
   net.step('ann', { kind: 'connected', peer: 'bob' })
@@ -44,8 +44,8 @@ test('a member acknowledges what it has saved while the handshakes were under wa
 })
 
 /**
- * A server with one client, and a function that makes some changes at intervals. That returns how far the client was
- * behind at most.
+ * Returns a server with one client, and a function that makes changes at intervals and returns the client's largest
+ * lag.
  */
 function streaming(isOnlySource = true) {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
@@ -86,7 +86,7 @@ test('a client acknowledges a fast stream before the server has to stop it', () 
   expect(net.acks()).toBeLessThan(6)
 })
 
-test('a server waits for a postponed acknowledgement, but not for ever', () => {
+test('a server waits for a postponed acknowledgement, but eventually resends', () => {
   const net = streaming()
   const isAck = ({ message }: Letter) => message.kind === 'ack'
   net.stream(190, 100, isAck)

@@ -1,4 +1,4 @@
-// Long deltas: encoded once, no more of them at a time than a message takes, and named when no message takes them.
+// Long deltas are encoded once, and only as many as fit in a message. An oversized item is reported by name.
 
 import { change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { emptyOutbox, outboxInterval, outboxPush } from '../../src/node/sync/out
 const Notes = text()
 const reader = (peer: string) => ({ peer, life: 1, seen: replica(Notes, 'reader').seen })
 
-/** Text that does not get much shorter when it is packed. */
+/** Returns text that hardly compresses. */
 function noise(length: number, seed: number): string {
   let state = seed
   return Array.from({ length }, () => {
@@ -41,7 +41,7 @@ describe('long edits', () => {
     expect(again?.bytes).toBe(lone?.bytes)
   })
 
-  test('that came from a peer go on to others as they came', () => {
+  test('from a peer are forwarded without encoding them again', () => {
     const [, delta] = change(Notes, replica(Notes, 'alice'), notes => notes.insert(0, noise(50_000, 1)))
     const bytes = encode(Notes, delta)
     const before = replica(Notes, 'bob').seen
@@ -80,7 +80,7 @@ describe('long edits', () => {
   })
 })
 
-describe('what no message takes', () => {
+describe('an oversized item', () => {
   const Data = openStruct({ files: lwwMap<{ name: string; data: string }>(), notes: text(), steps: list() })
   const made = (recipe: Parameters<typeof change<typeof Data>>[2]) => change(Data, replica(Data, 'a'), recipe)[1].state
 
@@ -95,7 +95,7 @@ describe('what no message takes', () => {
     expect(itemProblem(Data, list, 500)).toMatch(/^"steps" has 10\d\d bytes/)
   })
 
-  test('is nothing when each entry fits, however many there are, and however long a text is', () => {
+  test('is not reported for many small entries or a long text', () => {
     const many = made(edit => {
       edit.notes.insert(0, 'some words '.repeat(500))
       edit.steps.push(...Array(500).keys())

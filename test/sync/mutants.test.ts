@@ -1,4 +1,4 @@
-// Every known mistake is seen, within a stated number of schedules.
+// Every injected bug is found within its budget of schedules.
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { byDepth } from '../support/depth'
 import { syncMutants } from './mutants/mutants'
 import { syncScenario } from './support/scenarios'
 
-/** Of so many the mean is told. */
+/** The report shows the mean over this many finds. */
 const times = byDepth(1, 1, 20)
 const lines: string[] = []
 

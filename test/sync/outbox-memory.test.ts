@@ -1,4 +1,4 @@
-// What is kept for peers that lag behind takes a bounded amount of memory, however large each change is.
+// The deltas kept for lagging peers take bounded memory, however large each change is.
 
 import { change, lwwMap, replica, text, view } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -23,7 +23,7 @@ test.each([true, false])('a large value that is replaced often is not kept each 
     state = machine.step(state, { ...now, kind: 'made', replica: next, delta }).state as SyncState<typeof Files>
   }
   expect(view(Files, state.replica).get('photo')).toMatch(/^99x/)
-  // Also what is no entry any more, but would still be referred to.
+  // This also counts dropped entries that are still referenced.
   expect(heapSize(state.outbox.entries)).toBeLessThan(40_000_000)
   const logged = [...loggedDeltas(state.replica.log)].reduce((sum, delta) => sum + heapSize(delta.state), 0)
   expect(logged).toBeLessThan(40_000_000)

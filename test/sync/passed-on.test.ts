@@ -1,4 +1,4 @@
-// What a node passes on of what it has joined must be right for others, who may have seen less.
+// A forwarded delta must be correct for peers that have fewer changes.
 
 import { change, encode, lwwRegister, merge, replica } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -7,8 +7,8 @@ import { inner } from './support/checks'
 
 const Last = lwwRegister(0)
 
-// Found by whole nodes under a one-way partition: two of them had seen the same and held other bytes for ever.
-test('a hole that a whole state fills is passed on with what the changes beyond it have removed', () => {
+// Otherwise, after a one-way partition, two nodes with the same changes keep different bytes.
+test('a snapshot that fills a gap is forwarded with the removals of the changes beyond the gap', () => {
   const [ben, twelve] = change(Last, replica(Last, 'ben'), last => last.set(12))
   const [cy] = change(Last, replica(Last, 'cy'), last => last.set(5))
   const [later, eleven] = change(Last, merge(Last, cy, ben), last => last.set(11))

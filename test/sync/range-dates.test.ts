@@ -1,5 +1,4 @@
-// Answers of a range comparison announce dates with a mark of their own, at which releases of 0.1 wait for their
-// update.
+// Range answers put a marker before dates, so that releases of 0.1 report that they need an upgrade.
 
 import { change, lwwMap, openStruct, replica } from 'meldkit'
 import type { Storable } from 'meldkit/rows'

@@ -1,4 +1,4 @@
-// Known mistakes of reconciliation and of fragments: each is seen by the laws that the right ones keep.
+// The laws of range comparison and fragments catch injected bugs.
 
 import {
   type AnyCrdt,
@@ -42,7 +42,7 @@ function* pairs(): Generator<readonly [type: AnyCrdt, own: Delta<AnyCrdt>, other
   yield largePair() as unknown as readonly [AnyCrdt, Delta<AnyCrdt>, Delta<AnyCrdt>]
 }
 
-/** Two versions of a set so large that one question does not suffice. */
+/** Two versions of a set that needs several queries. */
 function largePair() {
   const Tags = addWinsSet<string>()
   const [one] = change(Tags, replica(Tags, 'alice'), tags => {
@@ -51,7 +51,7 @@ function largePair() {
   return [Tags, one, change(Tags, replica(Tags, 'bob', one), tags => tags.remove('tag 7'))[0]] as const
 }
 
-/** Whether what was found is what was there, what is sent is what was lacking, and both come to the same. */
+/** Returns true if the peer's version is reconstructed, the exact difference is sent, and both replicas converge. */
 function holds(type: AnyCrdt, own: Delta<AnyCrdt>, other: Delta<AnyCrdt>, steps: RangeSteps): boolean {
   const { theirs } = findOut(type, own, other, steps)
   if (theirs === undefined) return false
@@ -102,16 +102,16 @@ const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] 
   ['the first answer is believed to say all', { take: (...args) => ({ ...rightSteps.take(...args), pending: [] }) }],
 ]
 
-test('the right steps keep the law', () => {
+test('the real steps keep the law', () => {
   for (const [type, own, other] of pairs()) expect(holds(type, own, other, rightSteps)).toBe(true)
 })
 
-test.each(mutants)('%s: is seen', (_, steps) => {
+test.each(mutants)('%s: is caught', (_, steps) => {
   const seen = [...pairs()].some(([type, own, other]) => !holds(type, own, other, { ...rightSteps, ...steps }))
   expect(seen).toBe(true)
 })
 
-test('a part that is missing is missed: the last alone makes no whole', () => {
+test('the last fragment alone does not complete a state', () => {
   const accepting = (assembly: Assembly<AnyCrdt>) => (assembly.count === undefined ? undefined : assembly.version)
   let differ = 0
   for (const [type, version] of pairs()) {
@@ -130,7 +130,7 @@ test('a part that is missing is missed: the last alone makes no whole', () => {
   expect(differ).toBeGreaterThan(0)
 })
 
-test('fingerprints tell maps apart that a sum or an exclusive or of entries would not', () => {
+test('fingerprints distinguish maps that a sum or XOR of entries would confuse', () => {
   const type = typeOf('growOnlySet')
   const { node, entry } = fingerprinterOf(type)
   const seen = new Map<string, string>()
@@ -144,6 +144,6 @@ test('fingerprints tell maps apart that a sum or an exclusive or of entries woul
       seen.set(`${low} ${high}`, String(writer.hash()))
     }
   expect(seen.size).toBeGreaterThan(100)
-  // The key is part of an entry, and so is what stands under it.
+  // An entry's fingerprint covers both key and value.
   expect(samePrint(entry('a', true), entry('b', true))).toBe(false)
 })

@@ -1,5 +1,4 @@
-// Versions that find out where they differ: the one that asks comes to hold the other's version exactly, whatever the
-// type.
+// A range comparison reconstructs the peer's version exactly, for every type.
 
 import {
   type AnyCrdt,
@@ -29,7 +28,7 @@ import { same } from './support/same'
 const Board = openStruct({ likes: pnCounter(), tags: addWinsSet<string>(), todos: lwwMap<string>() })
 type Board = Replica<typeof Board>
 
-/** A board with so many entries in its map, in the hands of two. */
+/** Returns two replicas of a board with some entries. */
 function twoBoards(entries: number): readonly [Board, Board] {
   const [alice] = change(Board, replica(Board, 'alice'), ({ todos }) => {
     for (let i = 0; i < entries; i++) todos.set(`todo-${i}`, `text of ${i}`)
@@ -42,7 +41,7 @@ function exchanged<T extends AnyCrdt>(type: T, own: Delta<T>, other: Delta<T>, t
   return [merge(type, own, diff(type, theirs, own)), merge(type, other, diff(type, own, theirs))] as const
 }
 
-test.each(goldenTypes)('%s: what is found is the other version, and both come to the merge of both', name => {
+test.each(goldenTypes)('%s: the other version is reconstructed, and both replicas converge', name => {
   const type = typeOf(name)
   for (let seed = 1; seed <= byDepth(1, 1, 100); seed++) {
     const versions = history(name, 500 + seed, 12).slice(0, 3) as readonly Delta<AnyCrdt>[]
@@ -57,7 +56,7 @@ test.each(goldenTypes)('%s: what is found is the other version, and both come to
   }
 })
 
-test('bytes among the values are found like all else', () => {
+test('values with bytes are reconstructed too', () => {
   const Album = openStruct({ photos: lwwMap<Uint8Array | number>(), title: lwwRegister('') })
   const [alice] = change(Album, replica(Album, 'alice'), ({ photos, title }) => {
     for (let i = 0; i < 100; i++) photos.set(`photo-${i}`, i % 9 === 0 ? Uint8Array.of(i, 7) : i)
@@ -99,11 +98,11 @@ describe('a large map', () => {
     }
   })
 
-  test('of which one side has nothing is found, too, or given up', () => {
+  test('is reconstructed by an empty replica, or the comparison is abandoned', () => {
     const { theirs, asker } = findOut(Board, replica(Board, 'carol'), bob)
     if (theirs === undefined) expect(asker.isLost).toBe(true)
     else expect(same(Board, theirs, bob)).toBe(true)
-    // The other way round nothing but the heads is needed.
+    // In the other direction, one round is enough.
     expect(findOut(Board, bob, replica(Board, 'carol')).rounds).toBe(1)
   })
 
@@ -118,8 +117,8 @@ describe('a large map', () => {
   })
 })
 
-describe('stories', () => {
-  test('a removal is told by what was seen, so an element that one side never had comes, and one that it removed goes', () => {
+describe('special cases', () => {
+  test('the causal context distinguishes a removed element from one that never arrived', () => {
     const Tags = addWinsSet<string>()
     const [one] = change(Tags, replica(Tags, 'alice'), tags => ['a', 'b', 'c'].forEach(tags.add))
     const [added] = change(Tags, one, tags => tags.add('d'))
@@ -130,7 +129,7 @@ describe('stories', () => {
     expect(same(Tags, left, right)).toBe(true)
   })
 
-  test('equal states that have seen different changes differ in their heads alone', () => {
+  test('equal states with different histories differ only in their causal contexts', () => {
     const Tags = addWinsSet<string>()
     const [one] = change(Tags, replica(Tags, 'alice'), tags => tags.add('a'))
     const [two] = change(Tags, one, tags => tags.add('b'))
@@ -147,7 +146,7 @@ describe('stories', () => {
     expect(rounds).toBeGreaterThan(1)
   })
 
-  test('an answer out of another version than the first is noticed', () => {
+  test('an answer from a different version than the first is detected', () => {
     const [alice, bob] = twoBoards(3000)
     const [older] = change(Board, bob, ({ todos }) => todos.set('todo-5', 'x'))
     const [newer] = change(Board, older, ({ todos }) => todos.set('todo-6', 'y'))
@@ -161,7 +160,7 @@ describe('stories', () => {
     expect(asker.isLost).toBe(true)
   })
 
-  test('a field that only the other side knows is named as a reason to upgrade, and one that only we know is empty there', () => {
+  test('an unknown field of the peer requires an upgrade, and a field that the peer lacks is empty', () => {
     const Later = openStruct({
       ...Object.fromEntries(Board.children),
       note: lwwRegister(''),
@@ -173,7 +172,7 @@ describe('stories', () => {
     expect(() => findOut(Board, alice, noted, rightSteps, Later)).toThrow(/newer: upgrade.*"note"/)
     const { theirs } = findOut(Later, noted, bob, rightSteps, Board)
     expect(same(Later, theirs as Board, decode(Later, encode(Board, bob)))).toBe(true)
-    // As long as nobody has written it, it is no reason.
+    // An empty unknown field needs no upgrade.
     const { theirs: also } = findOut(Board, alice, decode(Later, encode(Board, bob)), rightSteps, Later)
     expect(same(Board, also as Board, bob)).toBe(true)
   })
@@ -185,7 +184,7 @@ describe('stories', () => {
     )
   })
 
-  test('maps in maps are told entry by entry of the outer one', () => {
+  test('nested maps are compared by the entries of the outer map', () => {
     const Deep = orMap(orMap(lwwRegister('')))
     const [alice] = change(Deep, replica(Deep, 'alice'), deep => {
       for (let i = 0; i < 200; i++) deep.at(`row ${i}`).at('a').set('x')

@@ -1,4 +1,4 @@
-// What is not taken in: nothing is changed by it, and others are not disturbed.
+// A refused message changes nothing, and does not affect other peers.
 
 import {
   type AnyCrdt,
@@ -20,7 +20,7 @@ const Likes = pnCounter()
 function trio(options: Partial<SyncOptions<typeof Likes>> = {}, delivery: 'causal' | 'arrival' = 'causal') {
   const net = network(Likes, ['alice', 'bob', 'carol'], delivery, options)
   net.run()
-  /** Bytes that come to alice from bob as his next message. */
+  /** Delivers bytes to alice as the sender's next message. */
   const send = (bytes: Uint8Array, from = 'bob') => {
     const session = inner(net.state(from)).session
     const to = inner(net.state('alice')).session
@@ -41,7 +41,7 @@ test('bytes that do not decode are refused', () => {
   expect(net.state('alice').peers.get('bob')?.seen.ids).toEqual([])
 })
 
-test('changes under the own name that were not made here are refused as forged', () => {
+test('unknown changes under the writer id of the receiver are refused as forged', () => {
   const { net, send, refusals } = trio()
   send(encode(Likes, by(net.replica('alice').id)))
   expect(refusals()[0]).toContain('forged')
@@ -68,7 +68,7 @@ test('a fork is refused', () => {
   expect(view(Likes, net.replica('alice'))).toBe(1)
 })
 
-test('a forbidden change is not joined, and those of others are', () => {
+test('a forbidden change is not merged, but those of other peers are', () => {
   const canApply = (delta: Delta<typeof Likes>) => Math.abs(view(Likes, delta)) < 100
   for (const delivery of ['causal', 'arrival'] as const) {
     const { net, send, refusals } = trio({ canApply }, delivery)
@@ -79,7 +79,7 @@ test('a forbidden change is not joined, and those of others are', () => {
   }
 })
 
-test('who mixes the changes of others with forbidden ones cannot have them banned', () => {
+test('valid changes that arrive mixed with forbidden ones are still accepted later', () => {
   const canApply = (delta: Delta<typeof Likes>) => Math.abs(view(Likes, delta)) < 100
   const { net, send, refusals } = trio({ canApply })
   const eve = change(Likes, replica(Likes, 'eve', by('dave')), likes => likes.increment(200))[0]

@@ -1,4 +1,4 @@
-// A peer does not take some changes: it says which, and everything else goes on.
+// A peer that rejects changes reports which ones, and all other syncing continues.
 
 import {
   addWinsSet,
@@ -23,7 +23,7 @@ const noBad: Judge = (_, { before, after }) =>
     ? { reason: 'bad words', data: ['tags'] }
     : undefined
 
-/** Alice judges; bob writes; carol has no rule either. */
+/** Only alice has a change filter. Bob writes. */
 function trio(delivery: 'causal' | 'arrival', options: Partial<SyncOptions<typeof Tags>> = {}) {
   const judge: Judge = (from, ...change) => (from === 'bob' ? noBad(from, ...change) : undefined)
   const net = network(Tags, ['alice', 'bob'], delivery, { judge, ...options })
@@ -35,7 +35,7 @@ function trio(delivery: 'causal' | 'arrival', options: Partial<SyncOptions<typeo
 }
 
 describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
-  test('the sender finds out which delta is rejected, and those before it are taken', () => {
+  test('the sender isolates the rejected delta, and earlier ones are accepted', () => {
     const { net, rejected, add, tags } = trio(delivery)
     for (const tag of ['a', 'b', 'bad', 'c']) add('bob', tag)
     net.pass(500)
@@ -48,7 +48,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
     expect(tags('bob')).toContain('d')
   })
 
-  test('nothing behind a rejected change is joined, in whatever order it comes', () => {
+  test('no change after a rejected one is merged, in any order of arrival', () => {
     const { net, add, tags } = trio(delivery, { outboxMax: 4 })
     for (const tag of ['a', 'bad']) add('bob', tag)
     net.run()
@@ -62,7 +62,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
     expect(tags('alice')).toEqual(['a'])
   })
 
-  test('nothing more is sent before there is a new way, and then it is told again', () => {
+  test('nothing more is sent until a reconnect, which repeats the rejection', () => {
     const { net, rejected, add } = trio(delivery)
     add('bob', 'bad')
     net.pass(500)
@@ -75,7 +75,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
     expect(rejected('bob')).toHaveLength(2)
   })
 
-  test('canApply works as before: what it forbids is refused', () => {
+  test('a change that canApply forbids is refused', () => {
     const net = network(Tags, ['alice', 'bob'], delivery, { canApply: (_, from) => from !== 'bob' })
     net.run()
     net.change('bob', tags => tags.add('a'))
@@ -85,7 +85,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
   })
 })
 
-test('a stamp that only the state says is judged, too', () => {
+test('a timestamp that appears only inside the state is checked too', () => {
   const Title = register('')
   const net = network(Title, ['alice', 'bob'], 'causal', { clockAheadMs: 1000 })
   net.run()
@@ -105,7 +105,7 @@ test('a stamp that only the state says is judged, too', () => {
   expect(view(Title, net.replica('alice'))).toBe('for ever')
 })
 
-test('stamps that are here may be followed by later ones', () => {
+test('a timestamp slightly after the local ones is always accepted', () => {
   const Title = lwwRegister('')
   const net = network(Title, ['alice', 'bob'], 'causal', { clockAheadMs: 1000 })
   net.run()

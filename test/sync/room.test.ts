@@ -1,4 +1,4 @@
-// A small message cannot become much more in memory than there is room for: it is refused before that is taken.
+// A small message that would decode to too much memory is refused before that is allocated.
 
 import { addWinsSet, change, encode, list, lwwMap, openStruct, replica, text } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -19,7 +19,7 @@ const clusters: readonly (readonly [name: string, options: SyncScenarioOptions])
   ['causal, five nodes', { delivery: 'causal', nodes: 5 }],
 ]
 
-/** States that runs must have reached, or they show little. */
+/** The rare branches that the runs must reach to be meaningful. */
 const rare = [
   'changes since',
   'early interval dropped',

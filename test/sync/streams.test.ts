@@ -1,4 +1,4 @@
-// How changes get from one to another, told message by message.
+// Scripted tests of how changes travel between peers.
 
 import { addWinsSet, pnCounter, type SyncMessage, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -36,7 +36,7 @@ describe('changes', () => {
     expect(net.state('alice').peers.get('bob')?.seen).toEqual(net.replica('alice').seen)
   })
 
-  test('what is made while another is on its way is gathered, and leaves as one when that is acknowledged', () => {
+  test('are batched while a message is in flight, and sent on its acknowledgement', () => {
     const net = pair()
     for (let i = 0; i < 100; i++) like(net)
     expect(changesIn(net.letters)).toHaveLength(1)
@@ -46,7 +46,7 @@ describe('changes', () => {
     expect(sent).toHaveLength(2)
   })
 
-  test('what is gathered leaves after 5 ms, acknowledged or not', () => {
+  test('a batch is sent after 5 ms, even without an acknowledgement', () => {
     const net = pair()
     like(net)
     like(net)
@@ -59,7 +59,7 @@ describe('changes', () => {
     ])
   })
 
-  test('no more leaves than the window allows before something is acknowledged', () => {
+  test('in flight never exceed the window', () => {
     const net = pair('causal', { windowBytes: 1 })
     for (let i = 0; i < 20; i++) {
       like(net)
@@ -70,7 +70,7 @@ describe('changes', () => {
     expect(view(Likes, net.replica('bob'))).toBe(20)
   })
 
-  test('what is lost is sent again after a while, with all that came since as one', () => {
+  test('that are lost are resent in one message with later ones', () => {
     const net = pair()
     like(net)
     like(net)
@@ -81,7 +81,7 @@ describe('changes', () => {
     expect(view(Likes, net.replica('bob'))).toBe(2)
   })
 
-  test('what a peer sent is not sent back to it, and what added nothing is not passed on', () => {
+  test('are not echoed to their sender, and known ones are not forwarded', () => {
     const net = network(Tags, ['alice', 'bob', 'carol'], 'causal')
     net.run()
     net.change('alice', tags => tags.add('a'))
@@ -96,7 +96,7 @@ describe('changes', () => {
     expect(changesIn(net.letters)).toEqual([])
   })
 
-  test('they are passed on to who cannot hear their author', () => {
+  test('are forwarded to peers that cannot reach their author', () => {
     const apart = ({ from, to }: Letter) => [from, to].sort().join() === 'alice,carol'
     const net = network(Tags, ['alice', 'bob', 'carol'], 'causal')
     net.run(apart)
@@ -122,20 +122,20 @@ describe('an early interval', () => {
     return { net, shown, acks, after: acksIn(net.letters).at(-1)?.upTo }
   }
 
-  test('is held under causal delivery, and joined and acknowledged in its turn', () => {
+  test('is held under causal delivery, then merged and acknowledged in order', () => {
     const { net, shown, acks, after } = swapped('causal')
     expect([shown, acks, after]).toEqual([0, [0], 3])
     expect(net.notes('bob')).toContain('gap in delta interval')
     expect(view(Likes, net.replica('bob'))).toBe(11)
   })
 
-  test('is joined at once under delivery on arrival, but acknowledged without a gap only', () => {
+  test('is merged immediately under delivery on arrival, but acknowledged only once the gap is filled', () => {
     const { net, shown, acks, after } = swapped('arrival')
     expect([shown, acks, after]).toEqual([11, [0], 3])
     expect(view(Likes, net.replica('bob'))).toBe(11)
   })
 
-  test('is dropped when too many bytes wait, and comes again', () => {
+  test('is dropped when too many bytes are held, and is resent', () => {
     const net = pair('causal', { heldBytesMax: 10 })
     like(net)
     like(net)
@@ -148,7 +148,7 @@ describe('an early interval', () => {
 })
 
 describe('a peer', () => {
-  test('that lost its own last change gets it back from whom it had sent it to', () => {
+  test('that lost its own last change recovers it from a receiver', () => {
     const net = pair()
     like(net, 'bob')
     net.run()
@@ -158,7 +158,7 @@ describe('a peer', () => {
     expect(net.notes('alice')).toContain('peer restarted')
   })
 
-  test('that is farther behind than the outbox gets what it lacks by what it has seen', () => {
+  test('that lags beyond the outbox catches up from its version', () => {
     const net = pair('causal', { outboxMax: 4 })
     for (let i = 0; i < 10; i++) like(net)
     net.letters.splice(0)
@@ -180,7 +180,7 @@ describe('a peer', () => {
     expect(view(Likes, net.replica('bob'))).toBe(3)
   })
 
-  test('in a new life does not take what was made for the last one', () => {
+  test('drops messages for its previous session', () => {
     const net = pair()
     like(net)
     const [old] = net.letters.splice(0) as [Letter]
@@ -192,7 +192,7 @@ describe('a peer', () => {
     expect(view(Likes, net.replica('bob'))).toBe(1)
   })
 
-  test('is not taken for ahead by an acknowledgement to or of another life', () => {
+  test('is not advanced by an acknowledgement to or from another session', () => {
     const net = pair()
     like(net)
     net.deliver(net.letters.shift() as Letter)
@@ -208,7 +208,7 @@ describe('a peer', () => {
     expect(view(Likes, net.replica('bob'))).toBe(2)
   })
 
-  test('that says nothing is said hello less and less often', () => {
+  test('that is silent gets handshakes with exponential backoff', () => {
     const net = network(Likes, ['alice', 'bob'], 'causal')
     net.stop('bob')
     const hellos = () => net.effects('alice').filter(({ kind }) => kind === 'send').length
@@ -223,7 +223,7 @@ describe('a peer', () => {
     expect(view(Likes, net.replica('bob'))).toBe(1)
   })
 
-  test('that cannot be reached is left alone until it can, or until it is heard', () => {
+  test('that is disconnected is sent nothing until it reconnects or sends a message', () => {
     const net = pair()
     net.step('alice', { kind: 'disconnected', peer: 'bob' })
     like(net)
@@ -237,7 +237,7 @@ describe('a peer', () => {
     expect(view(Likes, net.replica('bob'))).toBe(2)
   })
 
-  test('that is no member is known while it speaks, and forgotten when it is gone', () => {
+  test('that is not a member is tracked while it is active, and then forgotten', () => {
     const net = pair()
     net.start('carol')
     net.run()
@@ -250,7 +250,7 @@ describe('a peer', () => {
   })
 })
 
-test('no more than 1,000 strangers are known, and members are never pushed out by them', () => {
+test('at most 1,000 non-members are tracked, and they never evict members', () => {
   const net = pair()
   const hello = net.effects('bob').find(effect => effect.kind === 'send')
   if (hello?.kind !== 'send') throw new Error('Bob said no hello.')
@@ -259,7 +259,7 @@ test('no more than 1,000 strangers are known, and members are never pushed out b
   expect(net.state('alice').peers.has('bob')).toBe(true)
 })
 
-test('without peers a change asks for nothing, and before the start nothing means anything', () => {
+test('a change without peers has no effects, and events before the start are ignored', () => {
   const net = network(Likes, ['alice'], 'causal')
   expect(like(net)).toEqual([])
   net.stop('alice')

@@ -1,4 +1,4 @@
-// What a new version costs, in calls of the user's functions: for what differs, however large the map is.
+// A new version runs the user's callbacks only for changed entries, however large the map is.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -107,7 +107,7 @@ test('sortBy compares O(d log n) times', () => {
   look(view(Rows, base))
   compared = 0
   look(view(Rows, edited(base, 10, 5, 5000)))
-  // Ten are found and taken out, ten find a place.
+  // Ten binary searches for the removals, and ten for the insertions.
   expect(compared).toBeLessThanOrEqual(20 * 2 * Math.log2(n))
 })
 

@@ -1,4 +1,4 @@
-// Stories of incremental views in use: stable references, composition, sets, positions, refusals.
+// Incremental views in use: stable references, composition, sets, indexes and invalid input.
 
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import {
@@ -35,19 +35,19 @@ describe('a result keeps its identity', () => {
   const open = filter((todo: Todo) => !todo.done)
   const titles = mapValues((todo: Todo) => todo.title)
 
-  test('of filter, while all that stays is the same', () => {
+  test('in filter, while the kept rows are unchanged', () => {
     const retitled = edit(board => board.todos.at('tea').title.set('coffee'))
     expect(todosOf(retitled)).not.toBe(todosOf(board))
     expect(open(todosOf(retitled))).toBe(open(todosOf(board)))
     expect(open(todosOf(edit(board => board.todos.at('jam').done.enable())))).not.toBe(open(todosOf(board)))
   })
 
-  test('of mapValues, while all results are the same', () => {
+  test('in mapValues, while all results are unchanged', () => {
     const done = edit(board => board.todos.at('jam').done.enable())
     expect(titles(todosOf(done))).toBe(titles(todosOf(board)))
   })
 
-  test('and so each view on top is not computed again', () => {
+  test('so dependent views are not recomputed', () => {
     let calls = 0
     const long = count((title: string) => {
       calls++
@@ -83,7 +83,7 @@ describe('a result keeps its identity', () => {
         for (const listener of listeners) listener()
       },
     }
-    // What useSyncExternalStore does: look again at each notice, and render when the snapshot is another one.
+    // Like useSyncExternalStore: read the snapshot on each notification, and render if it changed.
     let rendered = store.getSnapshot()
     let renders = 0
     store.subscribe(() => {
@@ -134,7 +134,7 @@ describe('inputs', () => {
     }
   })
 
-  test('are picked by select, and types follow', () => {
+  test('can be picked by select, with inferred types', () => {
     const byTitle = select(
       Board,
       board => board.todos,
@@ -145,7 +145,7 @@ describe('inputs', () => {
     expect(byTitle(edit(board => board.likes.increment()))).toBe(byTitle(board))
   })
 
-  test('of two types meet in derive', () => {
+  test('of two types can be combined with derive', () => {
     const shortest = derive((todos: Sorted<string, Todo>, tags: ReadonlySet<string>) => [todos.length, tags.size])
     const sorted = sortBy((todo: Todo) => todo.title.length)
     expect(shortest(sorted(todosOf(board)), view(Tags, tags))).toEqual([3, 3])
@@ -153,7 +153,7 @@ describe('inputs', () => {
     expect(shortest(sorted(todosOf(liked)), view(Tags, tags))).toBe(shortest(sorted(todosOf(board)), view(Tags, tags)))
   })
 
-  test('of two descriptors that share a map are told apart by how they show it', () => {
+  test('of two types that share a state are cached separately', () => {
     const Plain = orMap(Board)
     const Other = orMap({ ...Board, view: () => ({ likes: 9 }) as never })
     const [boards] = change(Plain, replica(Plain, 'a'), boards => boards.create('x'))
@@ -161,14 +161,14 @@ describe('inputs', () => {
     expect([likes(Plain.view(boards.state)), likes(Other.view(boards.state))]).toEqual([0, 9])
   })
 
-  test('that are no views are refused: a plain Map could change behind what is remembered', () => {
+  test('that are not views are refused, because a plain Map could change under the cache', () => {
     const total = sum((n: number) => n)
     expect(() => total(new Map([['a', 1]]))).toThrow(/value of a replicated map or set.*got Map/)
     expect(() => filter((n: number) => n > 0)(new Set([1]))).toThrow(/got Set/)
     expect(() => total(view(Board, board) as never)).toThrow(/got Object/)
   })
 
-  test('an error of the function is passed on, and the next look computes again', () => {
+  test('an error in the callback propagates, and the next read retries', () => {
     let broken = true
     const titles = mapValues((todo: Todo) => {
       if (broken && todo.title === 'milk') throw new Error('not yet')
@@ -186,10 +186,10 @@ test('a result may be undefined: the entry is there', () => {
   expect([...nothing.values()]).toEqual([undefined, undefined, undefined])
 })
 
-describe('what sortBy gives', () => {
+describe('the result of sortBy', () => {
   const sorted = sortBy((todo: Todo) => todo.title)(todosOf(board))
 
-  test('is read as an array is', () => {
+  test('reads like an array', () => {
     const array = [...sorted]
     expect(array.map(([key]) => key)).toEqual(['jam', 'milk', 'tea'])
     expect(sorted.length).toBe(3)
@@ -202,7 +202,7 @@ describe('what sortBy gives', () => {
     expect(Object.isFrozen(sorted) && Object.isFrozen(sorted.at(0))).toBe(true)
   })
 
-  test('sorts by several ranks, or by an order of the reader', () => {
+  test('sorts by several ranks, or by a custom order', () => {
     const done = sortBy((todo: Todo) => [todo.done, todo.title])(todosOf(board))
     expect([...done].map(([key]) => key)).toEqual(['jam', 'milk', 'tea'])
     const compare = (a: string, b: string) => a.length - b.length

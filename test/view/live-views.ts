@@ -1,4 +1,4 @@
-// The incremental views with their naive twins, and variants with faults that somebody might make.
+// The incremental views with naive reference implementations, and variants with injected bugs.
 
 import { champOf } from '../../src/core/collections/champ'
 import { compareKeys } from '../../src/core/collections/key'
@@ -104,7 +104,7 @@ export interface BrokenView extends LiveView {
   readonly caughtBy: string
 }
 
-/** A sum that follows changes itself, by `step(sum, key, before, after)`, from the input before. */
+/** A running sum, which `step` updates for each entry that differs from the previous input. */
 function running(step: (sum: number, before: number | undefined, after: number | undefined) => number) {
   let last: Input = new Map()
   let sum = 0

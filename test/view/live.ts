@@ -1,4 +1,4 @@
-// Laws of incremental views as functions from a view to complaints, so that they can be tried on broken views as well.
+// The laws of incremental views. They return their violations, so that they can be tested on broken views too.
 
 import fc from 'fast-check'
 import { change, merge, orMap, pnCounter, type Replica, replica, view } from '../../src/index'
@@ -7,7 +7,7 @@ import { change, merge, orMap, pnCounter, type Replica, replica, view } from '..
 export const Votes = orMap(pnCounter())
 export type Input = ReadonlyMap<string, number>
 
-/** A view of votes, and what it should say. */
+/** A view of votes, with its reference implementation. */
 export interface LiveView {
   readonly name: string
   /** A new instance; each result of the user's function passes through `called`. */
@@ -35,7 +35,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('clear' as const), at }) },
 )
 
-/** A history of two replicas, and the order in which its versions are looked at, again and backwards as well. */
+/** A history of two replicas, and an order of reading its versions that may repeat and go backwards. */
 export const histories = fc.record({
   steps: fc.array(step, { minLength: 1, maxLength: 14 }),
   looks: fc.array(fc.nat(99), { minLength: 1, maxLength: 30 }),
@@ -56,7 +56,7 @@ export function versionsOf(steps: readonly Step[]): Input[] {
 
 function edited(tip: Replica<typeof Votes>, step: Exclude<Step, { kind: 'merge' }>): Replica<typeof Votes> {
   return change(Votes, tip, votes => {
-    // A key that is made again without votes shows what it hid before: 0.
+    // A key that is recreated without votes shows its hidden value, 0.
     if (step.kind === 'vote' && step.by === 0) for (const key of step.keys) votes.create(`key ${key}`)
     else if (step.kind === 'vote') for (const key of step.keys) votes.at(`key ${key}`).increment(step.by)
     else if (step.kind === 'remove') for (const key of step.keys) votes.remove(`key ${key}`)
@@ -83,7 +83,7 @@ export function brokenLaws(live: LiveView, { steps, looks }: History): string[] 
     const content = new Map(input)
     const fresh = live.make(result => result)(input)
     note('oracle', same(live.plain(result as never), live.naive(content)))
-    // A function of the content: the same order and the same bits as made from nothing.
+    // The result must depend only on the content: the same order and bits as from a fresh view.
     note('content', same(written(result), written(fresh)))
     note('same input, same result', !results.has(input) || results.get(input) === result)
     // The input before the last may be nearer, so this is a bound.
@@ -104,7 +104,7 @@ export const written = (result: unknown): string =>
 
 const same = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)
 
-/** The laws that many histories break; the search ends with the one that is looked for. */
+/** Returns the laws that random histories break. Stops once `law` is among them. */
 export function findBroken(live: LiveView, law: string, runs = 150): readonly string[] {
   const broken = new Set<string>()
   for (const history of fc.sample(histories, { numRuns: runs, seed: Number(process.env.MELDKIT_SEED ?? 20260101) })) {

@@ -55,7 +55,7 @@ describe('select', () => {
     expect(calls.count).toBe(1)
   })
 
-  test('just computes for parts that are no objects', () => {
+  test('does not cache parts that are not objects', () => {
     const [double, calls] = counted((likes: number) => likes * 2)
     const likes = select(Board, board => board.likes, double)
     expect([likes(one), likes(liked), likes(liked)]).toEqual([0, 2, 2])
@@ -101,8 +101,8 @@ describe('derive', () => {
     expect(calls.count).toBe(1)
   })
 
-  test('regression: takes functions whose length does not say how many inputs there are', () => {
-    // It asked compute.length, which is 0 for rest and default parameters, and answered undefined.
+  test('accepts functions with rest or default parameters', () => {
+    // Their `length` is 0, so it cannot give the number of inputs.
     const [count, calls] = counted((...inputs: readonly object[]) => inputs.length)
     const derived = derive((...inputs: readonly object[]) => count(...inputs))
     expect([derived(tags, todos), derived(tags, todos), derived(tags)]).toEqual([2, 2, 1])

@@ -1,4 +1,4 @@
-// What tools see of a view that look into objects by themselves: cloning, deepEqual, the console and JSON.
+// Views in tools that inspect objects: cloning, deepEqual, the console and JSON.
 
 import { deepEqual, deepStrictEqual, throws } from 'node:assert'
 import { inspect } from 'node:util'
@@ -92,13 +92,13 @@ describe('cloning', () => {
     },
   )
 
-  test('the hint is a way that works', () => {
+  test('works after following the hint', () => {
     expect(() => structuredClone(bag('tea'))).toThrow(/JSON\.parse\(JSON\.stringify\(view\)\)/)
     expect(structuredClone(JSON.parse(JSON.stringify(bag('tea'))))).toEqual(['tea'])
     expect(() => structuredClone(items(1))).toThrow(expect.objectContaining({ name: 'DataCloneError' }))
   })
 
-  test('what is plain arrives', () => {
+  test('keeps plain values', () => {
     const Outline = tree(lwwRegister('tea'))
     const plain = [
       shown(text(), (edit: { insert(at: number, text: string): void }) => edit.insert(0, 'tea')),
@@ -111,7 +111,7 @@ describe('cloning', () => {
   })
 })
 
-test('a list is an array like any other, looked at or not', () => {
+test('a list behaves like an array, before and after it is read', () => {
   const one = items(1, 2) as number[]
   expect([Array.isArray(one), Object.getPrototypeOf(one) === Array.prototype]).toEqual([true, true])
   expect([...one]).toEqual([1, 2])

@@ -26,7 +26,7 @@ describe('a view', () => {
     board.todos.at('b').title.set('milk')
   })
 
-  test('is the same reference for the same version, and for versions with an equal state at hand', () => {
+  test('is the same reference for the same version, and for versions that share a state', () => {
     expect(view(Board, one)).toBe(view(Board, one))
     expect(view(Board, merge(Board, one, one))).toBe(view(Board, one))
     expect(view(Board, replica(Board, 'bob', one))).toBe(view(Board, one))
@@ -51,7 +51,7 @@ describe('a view', () => {
     expect(view(Board, merge(Board, one, liked)).tags).toBe(view(Board, one).tags)
   })
 
-  test('of a version that is old still says what it said', () => {
+  test('of an old version keeps its value', () => {
     const [two] = change(Board, one, board => board.todos.clear())
     expect(view(Board, two).todos.size).toBe(0)
     expect([...view(Board, one).todos.keys()].sort()).toEqual(['a', 'b'])
@@ -92,7 +92,7 @@ describe('the view of a struct', () => {
 const steps = fc.array(fc.record({ put: fc.boolean(), element: fc.integer({ min: -3, max: 12 }) }), { maxLength: 40 })
 
 describe('the view of a set', () => {
-  test('is a ReadonlySet in all that it answers', () => {
+  test('behaves like a ReadonlySet', () => {
     const Numbers = addWinsSet<number>()
     fc.assert(
       fc.property(steps, steps => {
@@ -143,7 +143,7 @@ describe('the view of a set', () => {
     expect([...view(Tags, forward)]).toEqual([...view(Tags, backward)])
   })
 
-  test('takes 0 and -0 for one, and has neither NaN nor strangers', () => {
+  test('treats 0 and -0 as one element, and contains neither NaN nor values of other types', () => {
     const Any = addWinsSet()
     const [any] = change(Any, replica(Any, 'a'), any => {
       any.add(-0)
@@ -187,7 +187,7 @@ describe('the view of a map', () => {
     ['empty', 0],
   ] as const
 
-  test('is a ReadonlyMap in all that it answers, and hidden entries are not in it', () => {
+  test('behaves like a ReadonlyMap, without hidden entries', () => {
     const order = [...map]
     // A counter keeps its baseline under a removed key; that key is hidden.
     expect(votes.state.size).toBe(5)
@@ -220,7 +220,7 @@ describe('the view of a map', () => {
     expect('set' in map || 'delete' in map || 'clear' in map).toBe(false)
   })
 
-  test('counts what it shows when a removal is known ahead of its change', () => {
+  test('has the right size when a removal arrives before its target', () => {
     const early = fromJson(Votes, {
       type: shapeOf(Votes),
       names: 0,
@@ -234,7 +234,7 @@ describe('the view of a map', () => {
     expect(view(Votes, early).size).toBe(1)
   })
 
-  test('counts right after each of many changes, though it remembers counts by node', () => {
+  test('has the right size after each of many changes, despite its cache', () => {
     const Titles = orMap(lwwRegister<Json>(null))
     let titles = replica(Titles, 'a')
     const oracle = new Set<string>()

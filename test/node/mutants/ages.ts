@@ -1,4 +1,4 @@
-// The usual mistakes of a node that says how old it is, each as a wrapper around a right one.
+// Injected bugs in how a node computes the age of its data. Each wraps a correct node.
 
 import { emptyContext } from 'meldkit'
 import { ageIn, othersIn } from '../../../src/guarantees/bounded/age'
@@ -12,7 +12,7 @@ import { agingMembers } from '../support/scenarios'
 
 export interface AgeMutant extends AgingOptions {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   /** Left to `check:nodes` and long runs. */
   readonly isRare?: boolean
@@ -22,7 +22,7 @@ type State = ClusterMachine['initial']
 type AgeMessage = Extract<Extract<ClusterEvent, { kind: 'message' }>['message'], { to: 'age' }>
 type Answer = Extract<AgeMessage, { kind: 'answer' }>
 
-/** A machine that takes answers for others, or has another state when they come. */
+/** Alters incoming answers, or the state in which they arrive. */
 function answered(
   change: (answer: Answer, state: State) => Answer,
   stateOf: (state: State, answer: Answer, event: ClusterEvent) => State = same => same,
@@ -44,7 +44,7 @@ const withAges = (state: State, of: DataClass, age: State['ages'][DataClass]): S
   return { ...state, ages: { ...state.ages, [of]: age } }
 }
 
-/** Where crashes take what was just made or joined. */
+/** A scenario in which crashes lose recent changes. */
 const forgetful = {
   ...{ boundMs: 10, operations: 30, durationMs: 150, timeoutMs: 100, isRisky: true, mayStall: true },
   faults: ['lost-write', 'delay', 'clog', 'duplication'],
@@ -71,7 +71,7 @@ export const ageMutants: readonly AgeMutant[] = [
     parts: answered((answer, state) => {
       const asker = sessionOf(state[answer.of].sync)
       if (answer.asker === asker) return answer
-      // For what was asked last: who does not tell lives apart does not tell questions apart.
+      // Match the latest request: a node that confuses its instances also confuses their requests.
       return { ...answer, asker, number: state.ages[answer.of].asked.at(-1)?.number ?? 0 }
     }),
   },

@@ -1,4 +1,4 @@
-// The usual mistakes of nodes that count on their connections, each as a wrapper around a right one.
+// Injected bugs in syncing over reliable connections. Each wraps a correct node.
 
 import { type AnyCrdt, decode, emptyContext, type SyncMessage } from 'meldkit'
 import { byteReader } from '../../../src/codec/byte-reader'
@@ -14,9 +14,9 @@ import { type Mistake, Page } from '../support/reliable-run'
 
 export interface ConnectionMutant extends Mistake {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** The schedule with which quick runs begin: one that shows it comes soon after. */
+  /** The first seed of quick runs, shortly before one that finds the bug. */
   readonly from?: number
 }
 
@@ -26,7 +26,6 @@ type Of = (typeof dataClasses)[number]
 
 const syncOf = (state: NodeState, of: Of): Sync => state[of].sync as unknown as Sync
 
-/** The state with another one of a class of data. */
 const withSync = (state: NodeState, of: Of, sync: Sync): NodeState => ({ ...state, [of]: { ...state[of], sync } })
 
 const withPeers = (state: NodeState, change: (peer: Peer, name: string, sync: Sync, of: Of) => Peer): NodeState =>
@@ -40,7 +39,7 @@ const withPeers = (state: NodeState, change: (peer: Peer, name: string, sync: Sy
     return peers === sync.peers ? all : withSync(all, of, { ...sync, peers })
   }, state)
 
-/** A machine of which each step is changed. */
+/** Alters each step of a machine. */
 const stepping =
   (
     change: (
@@ -51,13 +50,13 @@ const stepping =
   ): Wrap =>
   ({ initial, step }) => ({ initial, step: (state, event) => change(step(state, event), event, state) })
 
-/** A machine that remembers something else. */
+/** Alters the state after each step. */
 const remembering = (change: (state: NodeState, event: NodeEvent, before: NodeState) => NodeState): Wrap =>
   stepping(({ state, effects }, event, before) => ({ state: change(state, event, before), effects }))
 
 type Told = Omit<Extract<SyncMessage, { kind: 'changes' }>, 'to'>
 
-/** A machine that says other short forms. */
+/** Alters the compact encoding of outgoing changes. */
 const telling = (change: (message: Told) => Told['brief']): Wrap =>
   stepping(({ state, effects }) => ({
     state,

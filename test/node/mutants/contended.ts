@@ -1,4 +1,4 @@
-// The usual mistakes with clients that change one register through members, each as a wrapper around right members.
+// Injected bugs in the queue of clients that change one strong register. Each wraps a correct member.
 
 import type { StrongMessage } from '../../../src/guarantees/strong/messages'
 import type { ClientQueue } from '../../../src/guarantees/strong/state'
@@ -10,7 +10,7 @@ import { contendedStrong } from '../support/scenarios'
 type Asked = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 type Step = ReturnType<NodeMachine['step']>
 
-/** A change that a client has made in its turn, if that is what a message brings. */
+/** Returns the client's change in a message, if there is one. */
 function madeIn(event: NodeEvent): (Asked & { readonly from: string }) | undefined {
   if (event.kind !== 'message' || event.message.to !== 'strong' || event.message.kind !== 'proxy ask') return undefined
   return event.message.ask.kind === 'accept' ? { ...event.message, from: event.from } : undefined
@@ -23,7 +23,7 @@ const withQueue = (state: NodeState, key: string, parts: Partial<ClientQueue>): 
   return { ...state, strong: { ...state.strong, queues } }
 }
 
-/** What a client is told, if it is the answer to a change. */
+/** Returns the answer to a client's change in an effect, if there is one. */
 const answerIn = (effect: NodeEffect) =>
   effect.kind === 'send' && effect.message.to === 'strong' && effect.message.kind === 'answer'
     ? { ...effect.message, to: effect.to }
@@ -37,7 +37,7 @@ interface Wrong {
   readonly after?: (step: Step, event: NodeEvent) => Step
 }
 
-/** The turn in which a peer would have made this. */
+/** Returns the queue turn that would have produced this change. */
 const turnOf = ({ from, name }: NonNullable<ReturnType<typeof madeIn>>) => {
   return { from, name: { ...name, call: name.call - 1 }, isRead: false, via: undefined, asksAll: false, sinceMs: 0 }
 }
@@ -51,7 +51,7 @@ const mistakes: readonly Wrong[] = [
       const queue = made && state.strong.queues.get(made.key)
       const newest = queue?.newest
       if (made?.ask.kind !== 'accept' || newest === undefined) return state
-      // Whatever it was made of is taken for the newest state.
+      // Treat its base as the newest state, without checking.
       const { value } = made.ask
       const rows = value.rows.slice(0, -1)
       const holder = turnOf(made)

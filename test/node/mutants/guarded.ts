@@ -1,4 +1,4 @@
-// The usual mistakes with peers that may read but not write, each as a wrapper around right members.
+// Injected bugs in the handling of read-only peers. Each wraps a correct member.
 
 import { valuesEqual } from '../../../src/codec/value'
 import type { StrongAsk, StrongMessage } from '../../../src/guarantees/strong/messages'
@@ -12,7 +12,7 @@ import { guardedQuorum, guardedStrong } from '../support/scenarios'
 
 interface Found {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   readonly isRare?: boolean
 }
@@ -21,7 +21,7 @@ type Wrap = (machine: NodeMachine, id: string) => NodeMachine
 type Asked = Extract<StrongMessage, { readonly ask: StrongAsk }>
 type Message = Extract<NodeEvent, { kind: 'message' }>
 
-/** A member to which something else happens than is told by a peer that has no vote. */
+/** Alters the messages that a member receives from non-members. */
 const wrong =
   (told: (event: Message, state: NodeState) => { readonly event?: NodeEvent; readonly state?: NodeState }): Wrap =>
   (machine, id) => ({
@@ -34,7 +34,7 @@ const wrong =
     },
   })
 
-/** The ask in a message, if it is one of strong data. */
+/** Returns the request for strong data in a message, if there is one. */
 const askedIn = ({ message }: Message): Asked | undefined =>
   message.to === 'strong' && 'ask' in message ? message : undefined
 
@@ -43,7 +43,7 @@ const withAcceptor = (state: NodeState, key: string, acceptor: StrongAcceptor): 
   return { ...state, strong: { ...state.strong, acceptors } }
 }
 
-/** What a member holds itself, told as if it was agreed on. */
+/** Answers with the member's own value, as if it was agreed. */
 const hasty: Wrap = (machine, id) => ({
   initial: machine.initial,
   step(state, event) {

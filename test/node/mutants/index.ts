@@ -1,4 +1,4 @@
-// All mistakes that must be seen with whole nodes, each in the scenario in which it shows.
+// All injected bugs of whole nodes, each with a scenario that finds it.
 
 import type { AnyScenario } from 'meldkit/simulate'
 import { agingCluster } from '../support/age-cluster'
@@ -21,11 +21,11 @@ import { weakMutants } from './weak'
 export interface Mistake {
   readonly name: string
   readonly scenario: AnyScenario
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   /** Left to `check:nodes` and long runs. */
   readonly isRare?: boolean | undefined
-  /** Whether only what clients saw counts, since right nodes may stall in this scenario as well. */
+  /** True if a stall does not count as finding it, because correct nodes may stall in this scenario too. */
   readonly mayStall?: boolean | undefined
 }
 

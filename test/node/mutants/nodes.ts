@@ -1,4 +1,4 @@
-// The usual mistakes of a node, each as a wrapper around a right one.
+// Injected bugs in storage, strong data and membership. Each wraps a correct node.
 
 import { operationId, operationIdParts, type ReceiptState } from 'meldkit'
 import { writersRecord } from '../../../src/node/replicated/handover'
@@ -10,18 +10,18 @@ import { memberScenario } from '../support/scenarios'
 
 export interface NodeMutant extends ClusterOptions {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   /** Left to `check:nodes` and long runs. */
   readonly isRare?: boolean
-  /** Whether only what clients saw counts, since right nodes may stall in this scenario as well. */
+  /** True if a stall does not count as finding it, because correct nodes may stall in this scenario too. */
   readonly mayStall?: boolean
 }
 
 type State = ClusterMachine['initial']
 type Step = ReturnType<ClusterMachine['step']>
 
-/** A machine whose events, and whose steps, are changed. */
+/** Alters the events and the steps of a machine. */
 export function changed(about: {
   readonly event?: (event: ClusterEvent, state: State) => ClusterEvent
   readonly step?: (step: Step, before: State, event: ClusterEvent) => Step
@@ -36,7 +36,7 @@ export function changed(about: {
   })
 }
 
-/** A machine that hears at once that what it writes is on disk. */
+/** Treats writes as saved before they are on disk. */
 function hasty(isHasty: (key: string) => boolean): NonNullable<Parts['machine']> {
   return machine => ({
     initial: machine.initial,
@@ -59,7 +59,7 @@ const withMembers = (step: Step, members: State['members']): Step => ({ ...step,
 const without = (event: ClusterEvent, isGone: (key: string) => boolean): ClusterEvent =>
   event.kind === 'start' ? { ...event, records: new Map([...event.records].filter(([key]) => !isGone(key))) } : event
 
-/** A change of two sets as two changes. */
+/** Splits a transaction on two sets into two changes. */
 const split: NonNullable<Parts['machine']> = machine => ({
   initial: machine.initial,
   step(state, event) {
@@ -91,7 +91,7 @@ const split: NonNullable<Parts['machine']> = machine => ({
   },
 })
 
-/** A node that deletes the record of the writers that it takes over later than it should. */
+/** Deletes the record of adopted writer ids too late. */
 const keeping = changed({
   step: step => ({
     ...step,
@@ -101,7 +101,7 @@ const keeping = changed({
   }),
 })
 
-/** A node that writes as before when it has left its writers. */
+/** Keeps using writer ids after handing them over. */
 const faithful = changed({
   step(step, { eventual }, event) {
     if (event.kind !== 'request' || event.request.kind !== 'leave') return step
@@ -112,7 +112,7 @@ const faithful = changed({
   },
 })
 
-/** Each attempt under an id of its own. */
+/** Gives each retry a new operation id. */
 const freshIds: NonNullable<Parts['machine']> = machine => ({
   initial: machine.initial,
   step(state, event) {
@@ -123,7 +123,7 @@ const freshIds: NonNullable<Parts['machine']> = machine => ({
   },
 })
 
-/** The client's id again. */
+/** Restores the client's operation id in replies. */
 const named: NonNullable<Parts['machine']> = (machine, id) => {
   const inner = freshIds(machine, id)
   return {

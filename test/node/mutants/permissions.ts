@@ -1,4 +1,4 @@
-// The usual mistakes of servers that have rules, one for each way to write.
+// Injected bugs in the permission checks of servers, one for each kind of write.
 
 import type { ChangeFilter, IncomingChange } from '../../../src/node/change-filter'
 import type { NodeMachine } from '../support/full-node'
@@ -6,11 +6,11 @@ import { type Fields, isServer, type PermissionOptions, rule, servers } from '..
 
 interface Found {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
 }
 
-/** Asks the rule about something else than what came. */
+/** Passes an altered change to the rule. */
 const asked =
   (other: (change: IncomingChange) => Partial<IncomingChange> | undefined): ChangeFilter =>
   change => {
@@ -18,7 +18,7 @@ const asked =
     return instead && rule({ ...change, ...instead })
   }
 
-/** Lets in all changes of one kind. */
+/** Allows all changes of one kind. */
 const unjudged = (of: IncomingChange['of']): ChangeFilter => asked(change => (change.of === of ? undefined : {}))
 
 type Machine = NodeMachine<typeof Fields, typeof Fields>

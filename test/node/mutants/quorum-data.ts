@@ -1,4 +1,4 @@
-// The usual mistakes with quorum data, each as a wrapper around a right node.
+// Injected bugs in quorum data. Each wraps a correct node.
 
 import { champDelete, champGet } from '../../../src/core/collections/champ'
 import type { NodeEffect, NodeEvent, NodeMachine, NodeState } from '../support/full-node'
@@ -6,7 +6,7 @@ import { type QuorumClusterOptions, quorumMembers } from '../support/quorum-clus
 
 export interface QuorumMutant extends QuorumClusterOptions {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   /** Left to `check:nodes` and long runs. */
   readonly isRare?: boolean
@@ -15,7 +15,7 @@ export interface QuorumMutant extends QuorumClusterOptions {
 type Quorum = NodeState['quorum']
 type Wrap = NonNullable<QuorumClusterOptions['machine']>
 
-/** A machine that hears something else, or is in another state when it does. */
+/** Alters incoming events, or the state in which they arrive. */
 const wrong =
   (about: {
     readonly event?: (event: NodeEvent, state: NodeState) => NodeEvent
@@ -32,7 +32,7 @@ const wrong =
     },
   })
 
-/** Copies count as saved as soon as they are to be written. */
+/** Treats copies as saved before they are on disk. */
 const hasty: Wrap = (machine: NodeMachine) => ({
   initial: machine.initial,
   step(state, event) {
@@ -54,7 +54,7 @@ const isWrite = (event: NodeEvent) =>
 const isAsk = (event: NodeEvent) =>
   isWrite(event) || (event.kind === 'message' && event.message.to === 'quorum' && event.message.kind === 'read')
 
-/** What a change has made is forgotten, so that it is made anew. */
+/** Forgets the delta of a change, so that a retry runs its recipe again. */
 const unmade = (quorum: Quorum): Quorum => ({
   ...quorum,
   made: new Map(),

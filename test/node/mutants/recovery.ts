@@ -1,4 +1,4 @@
-// Mistakes of members that lost data, each as a wrapper around a right node.
+// Injected bugs in members that lost data. Each wraps a correct node.
 
 import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import type { ClusterMachine } from '../support/node-cluster'
@@ -25,7 +25,7 @@ const ignoresMarks = hearing(event =>
     : event,
 )
 const votesWhileLost = withVoting(() => ({ lost: new Map() }))
-/** An epoch below all others counts as the one that it has started. */
+/** Pretends that its catch-up epoch has already passed. */
 const skipsCatchingUp = withVoting(() => ({ renewed: -1 }))
 
 const ofCluster = (wrap: Wrap) => ({

@@ -1,4 +1,4 @@
-// The usual mistakes of sessions, each as a part that replaces a right one.
+// Injected bugs in session guarantees. Each replaces one correct function.
 
 import { emptyReplicaMap } from 'meldkit'
 import { tokenIn } from '../../../src/guarantees/session/frontier'
@@ -8,7 +8,7 @@ import { judges } from '../support/judges'
 
 export interface SessionMutant extends ClientOptions {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
 }
 

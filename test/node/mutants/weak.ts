@@ -1,4 +1,4 @@
-// The usual mistakes with weak data, each as a wrapper around a right node.
+// Injected bugs in weak data. Each wraps a correct node.
 
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
 import type { WeakMessage } from '../../../src/guarantees/weak/codec'
@@ -8,7 +8,7 @@ import { strict, type WeakClusterOptions } from '../support/weak-cluster'
 
 export interface WeakMutant extends WeakClusterOptions {
   readonly name: string
-  /** Within how many schedules it must be seen. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   /** Left to `check:nodes` and long runs. */
   readonly isRare?: boolean
@@ -17,7 +17,7 @@ export interface WeakMutant extends WeakClusterOptions {
 type Step = ReturnType<NodeMachine['step']>
 type Wrap = NonNullable<WeakClusterOptions['machine']>
 
-/** A machine whose events, and whose steps, are changed. */
+/** Alters the events and the steps of a machine. */
 function changed(about: {
   readonly event?: (event: NodeEvent, state: NodeState) => NodeEvent
   readonly step?: (step: Step, before: NodeState, event: NodeEvent) => Step
@@ -32,7 +32,7 @@ function changed(about: {
   })
 }
 
-/** Changes what is heard of weak data. */
+/** Alters incoming messages of weak data. */
 const hears = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>
   changed({
     event: (event, state) =>
@@ -41,14 +41,14 @@ const hears = (change: (message: WeakMessage, from: string, state: NodeState) =>
         : event,
   })
 
-/** Changes each slot that is heard. */
+/** Alters each incoming slot (the value of one writer). */
 const hearsSlots = (change: (slot: WeakMessage['news'][number]['slots'][number], from: string) => typeof slot): Wrap =>
   hears((message, from) => ({
     ...message,
     news: message.news.map(({ datum, slots }) => ({ datum, slots: slots.map(slot => change(slot, from)) })),
   }))
 
-/** Changes what a step leaves of weak data. */
+/** Alters the weak state after each step. */
 const keeps = (change: (weak: WeakState, before: WeakState) => WeakState): Wrap =>
   changed({
     step: (step, before) => ({ ...step, state: { ...step.state, weak: change(step.state.weak, before.weak) } }),
@@ -59,7 +59,7 @@ const withData = (weak: WeakState, change: (datum: WeakDatum) => WeakDatum): Wea
   data: weak.data.map(change),
 })
 
-/** Says something without a look at what others have said. */
+/** Writes without considering the timestamps of other writers. */
 const blind: Wrap = machine => ({
   initial: machine.initial,
   step(state, event) {
@@ -79,7 +79,7 @@ const blind: Wrap = machine => ({
   },
 })
 
-/** Tells peers only what it has said itself. */
+/** Sends only its own values, and forwards nothing. */
 const selfish: Wrap = changed({
   step(step) {
     const effects = step.effects.map(effect => {

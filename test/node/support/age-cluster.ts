@@ -1,4 +1,4 @@
-// Whole nodes that say how old they are, judged by somebody who knows what each of them had at every true moment.
+// Nodes report the age of their data. A checker compares that with each node's true history.
 
 import { type CausalContext, contextLeq, type Moment, subtractContexts } from 'meldkit'
 import type { Scenario } from 'meldkit/simulate'
@@ -9,24 +9,24 @@ import type { NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'
 import { type ClusterOptions, type ClusterState, nodeCluster } from './node-cluster'
 
-/** The slowest clock counts 4 where 5 ms pass. Two whole milliseconds may be nearly one more. */
+/** The slowest clock counts 4 ms for every 5, and rounding can hide nearly one more. */
 const trueUs = (ageMs: number) => ((ageMs + 1) * 1000 * 5) / 4
 
 interface AgingState extends ClusterState {
-  /** What the node's clocks showed last. */
+  /** The node's last clock readings. */
   readonly now: Moment
 }
 
 export interface AgingOptions extends ClusterOptions {
-  /** The bound that nodes are to keep, when nothing keeps them from it; 300 if left out. */
+  /** The staleness bound that nodes keep without faults. Default: 300. */
   readonly boundMs?: number
-  /** Whether nodes need not become young enough in the end, and only what is wrong at once counts. */
+  /** True to check only safety, and not that nodes become fresh in the end. */
   readonly mayStall?: boolean
-  /** What a mutant takes for the age. */
+  /** A mutant's replacement for computing the age. */
   readonly ageIn?: typeof ageIn
 }
 
-/** What a node had from a moment on. */
+/** The changes that a node had from some time on. */
 interface Held extends Record<DataClass, CausalContext> {
   readonly fromUs: number
   readonly life: number
@@ -40,8 +40,7 @@ const heldBy = ({ life, members, eventual, causal }: NodeState, fromUs: number):
 }
 
 /**
- * What a node had at a moment, less what its crashes since have taken from it: that counts again from when somebody
- * else has it.
+ * Returns a node's changes at a time, minus those lost in later crashes. Those count again once another node has them.
  */
 function hadAt(history: readonly Held[], atUs: number): Held | undefined {
   const at = history.findLastIndex(({ fromUs }) => fromUs <= atUs)
@@ -63,10 +62,10 @@ export function agingCluster(
   const { parts = {}, ageIn: age = ageIn, boundMs = 300 } = about
   const aging: typeof node = options => node({ ...options, bounds: { eventual: boundMs, causal: boundMs } })
   const inner = nodeCluster(name, { kinds: ['eventual', 'causal'], ...about, parts: { node: aging, ...parts } })
-  // The simulator has one cluster a run.
+  // Keyed by cluster, since each run has its own.
   const histories = new WeakMap<object, Map<string, Held[]>>()
 
-  /** What a node lacks that another had so long ago that its age says otherwise. */
+  /** Finds changes that a node lacks although they are older than its reported age. */
   const missed = (reader: NodeState, now: Moment, held: ReadonlyMap<string, readonly Held[]>, atUs: number) => {
     for (const of of classes) {
       const ageMs = age(reader, of, now)
@@ -84,7 +83,7 @@ export function agingCluster(
 
   return {
     ...inner,
-    // What is asked of a node that was removed is never saved.
+    // A change on a removed node never gets its receipt.
     mayBeUnknown: about.members !== undefined,
     protocol(self) {
       const machine = inner.protocol(self)

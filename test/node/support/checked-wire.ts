@@ -4,7 +4,7 @@ import { checksum, putUint32, uint32At } from '../../../src/codec/checksum'
 import type { NodeMessage } from './full-node'
 import { decodeMessage, encodeMessage } from './full-node'
 
-/** A stack takes longer to make than all else that is done with a damaged message. */
+/** Shared, because capturing a stack would dominate the cost of a damaged message. */
 const damaged = new Error('damaged')
 
 /** Adds a checksum to the bytes of `encode`. The simulator decodes only damaged messages. */

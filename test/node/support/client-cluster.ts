@@ -1,6 +1,6 @@
-// Clients that go from node to node and read and write data that are at hand there. What they ask waits where their
-// guarantee does not allow it yet, as reads of a store do, and is given up after a while. Whose data they have and who
-// judges are chosen apart: so data of one guarantee can be held to the promise of another.
+// Simulated clients that switch nodes, and read and write each node's local data. As in a store, a request waits until
+// its guarantee allows it, or times out. The data and the checker are chosen separately, so one guarantee can be
+// checked against the promise of another.
 
 import {
   type Machine,
@@ -26,21 +26,21 @@ import { connection } from './node-cluster'
 type ClientRequest = { readonly write: number } | { readonly read: true }
 type Answer = Pick<Operation, 'seen' | 'dot'> & { readonly process: string; readonly token: SessionToken | undefined }
 
-/** What a client has asked and was not answered yet. */
+/** A pending request of a client. */
 interface Asked {
   readonly id: OperationId
   readonly request: ClientRequest
   readonly isRetry: boolean
   readonly token: SessionToken | undefined
   readonly untilMs: number
-  /** Of a write that was made and is not saved yet. */
+  /** Set for a write that is applied but not yet saved. */
   readonly made?: { readonly operation: OperationId | undefined; readonly answer: Answer }
 }
 
 interface ClientState {
   readonly node: NodeState<typeof Last, typeof Last>
   readonly asked: readonly Asked[]
-  /** What the node's clocks showed last. */
+  /** The node's last clock readings. */
   readonly now: { readonly wallMs: number; readonly monotonicMs: number }
 }
 
@@ -50,7 +50,7 @@ export interface ClientOptions {
   readonly judge: Judge
   readonly faults?: readonly FaultKind[]
   readonly operations?: number
-  /** What a mutant changes of the data, and of the node. */
+  /** A mutant's changes to the data and to the node. */
   readonly data?: Partial<ClientData>
   readonly machine?: (machine: NodeMachine<typeof Last, typeof Last>) => NodeMachine<typeof Last, typeof Last>
 }
@@ -59,11 +59,11 @@ type Event = ProtocolEvent<NodeMessage, ClientRequest, Uint8Array>
 type Effect = ProtocolEffect<NodeMessage, Answer, Uint8Array>
 type Outcome = Extract<Effect, { kind: 'reply' }>['outcome']
 
-// Less than that of clients, who are told so.
+// Shorter than the clients' timeout, so that they get an answer.
 const patienceMs = 250
 const members = ['n1', 'n2', 'n3']
 
-/** A node and what is asked of it within one event. */
+/** A node and its effects during one event. */
 interface Desk {
   node: ClientState['node']
   readonly machine: NodeMachine<typeof Last, typeof Last>
@@ -72,7 +72,7 @@ interface Desk {
   readonly effects: Effect[]
 }
 
-/** Asks the node something that it answers in the same step; the name of the change, if it was one. */
+/** Makes a request that the node answers in the same step. Returns the operation id of a change. */
 function ask(desk: Desk, operation: OperationId, isRetry: boolean, request: Parameters<typeof made>[0]) {
   const { wallMs, monotonicMs, random } = desk.event
   const next = desk.machine.step(desk.node, { ...made(request, operation, isRetry), wallMs, monotonicMs, random })
@@ -92,7 +92,7 @@ type NodeAsk = Extract<NodeEvent<typeof Last, typeof Last>, { kind: 'request' }>
 const made = (request: NodeAsk['request'], operation: OperationId, isRetry: boolean) =>
   ({ kind: 'request', operation, isRetry, request }) as const
 
-/** What can be said of an ask by now; the ask itself when its client must wait. */
+/** Returns the outcome of a request, or the request if it must keep waiting. */
 function tried(desk: Desk, asked: Asked): Asked | Outcome {
   const { data, event } = desk
   const { id, request, token } = asked
@@ -103,7 +103,7 @@ function tried(desk: Desk, asked: Asked): Asked | Outcome {
   const written = isWrite ? ask(desk, id, asked.isRetry, data.write(request.write)) : undefined
   if (isWrite && written === undefined) return unknown(id, 'It may have been made before.')
   const dot = written && data.dot(desk.node as unknown as NodeState, written.operation)
-  // Far earlier than a store does it, so that it happens at all.
+  // Far earlier than in a store, so that short runs reach it.
   if (data.token !== undefined && isTokenLong(desk.node as unknown as NodeState, -2))
     ask(desk, id, false, { kind: 'attest', of: 'causal' })
   const after = data.token?.(desk.node as unknown as NodeState, token, isWrite)
@@ -111,7 +111,7 @@ function tried(desk: Desk, asked: Asked): Asked | Outcome {
   return written === undefined ? ok(answer) : { ...asked, made: { operation: written.operation, answer } }
 }
 
-/** Answers what can be answered now, and gives up what has waited too long. */
+/** Answers the requests that are ready or have timed out, and returns the rest. */
 function serve(desk: Desk, all: readonly Asked[]): readonly Asked[] {
   return all.flatMap(before => {
     const asked = before.made === undefined ? tried(desk, before) : before
@@ -135,7 +135,7 @@ function clientNode(
   const machine = wrap(node({ eventual: Last, causal: Last, strong: [], ...data.options })({ id }))
   const heard = (event: Exclude<Event, { kind: 'request' }>, state: ClientState['node']) => {
     if (event.kind === 'members') return connection(event, state as never) as NodeEvent<typeof Last, typeof Last>
-    // Of bounded data members are asked, and who joins later is none. Others go by whom they can reach.
+    // Bounded data needs a fixed member list, without later joiners. Other data uses the reachable nodes.
     return event.kind === 'start' && of === 'bounded' ? { ...event, members } : event
   }
   return {
@@ -165,7 +165,7 @@ export function clientCluster(
 ): Scenario<ClientState, NodeMessage, ClientRequest, Answer, Uint8Array> {
   const { of, judge, faults = usualFaults, operations = 16 } = about
   const data = clientData[of]
-  // What clients carry. Each of them is a process, and one that is not answered is followed by another without a token.
+  // The session token of each client process. A process that gets no answer is replaced by one without a token.
   let tokens = new Map<string, SessionToken>()
   return {
     name,

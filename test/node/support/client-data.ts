@@ -1,5 +1,4 @@
-// Data of each guarantee that is read at once, as clients use them who go from node to node: what they ask a node to
-// do, what it shows them, and when it lets them read and write.
+// For each guarantee with local reads: how a simulated client writes and reads, and when it must wait.
 
 import {
   encode,
@@ -19,7 +18,7 @@ import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn } from '../../../src/node/replicated/receipts'
 import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
-/** One type for all, so that they differ in nothing but what is promised. */
+/** All guarantees share one type, so that they differ only in their promise. */
 export const Last = struct({ last: lwwRegister<number | null>(null) })
 
 export type Policy = 'weak' | 'eventual' | 'causal' | 'session' | 'bounded'
@@ -29,7 +28,7 @@ export interface Now {
   readonly monotonicMs: number
 }
 
-/** Which dots a node has seen: a counter for each writer, up to which there is no gap. */
+/** A node's version vector. */
 export type Seen = Readonly<Record<string, number>>
 
 /** Data of one guarantee. */
@@ -37,15 +36,15 @@ export interface ClientData {
   readonly options: Pick<NodeOptions<typeof Last, typeof Last>, 'weak' | 'bounds'>
   write(value: number): NodeRequest<typeof Last, typeof Last>
   seen(state: NodeState, now: Now): Seen
-  /** What a node holds, in canonical form. */
+  /** Returns a node's data in canonical form. */
   bytes(state: NodeState, now: Now): string | Uint8Array
   /** The dot of what this node has just written. */
   dot(state: NodeState, written: OperationId | undefined): readonly [string, number]
   isSaved(state: NodeState, written: OperationId | undefined): boolean
-  /** Whether a client may read here now, or write; else it waits. */
+  /** Each returns false if the client must wait. */
   mayRead(state: NodeState, token: SessionToken | undefined, now: Now): boolean
   mayWrite(state: NodeState, token: SessionToken | undefined): boolean
-  /** What the client takes along. */
+  /** Returns the client's next session token. */
   token?(state: NodeState, given: SessionToken | undefined, isWrite: boolean): SessionToken
 }
 
@@ -71,10 +70,7 @@ function classData(of: DataClass): ClientData {
   }
 }
 
-/**
- * A slot for each writer, with its stamp in place of a counter: what is shown of a writer replaces all that it said
- * before.
- */
+/** Each writer has one value, which replaces its earlier ones. Its timestamp serves as the counter. */
 const weakData: ClientData = {
   ...classData('eventual'),
   options: { weak: [{ name: 'here', expireMs: 400, gatherMs: 5, isRepeated: true, writersMax: 100 }] },

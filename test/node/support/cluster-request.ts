@@ -1,12 +1,12 @@
-// What clients ask of whole nodes, as JSON, and the data that they change.
+// The JSON requests of simulated clients, and the data that they change.
 
 import { addWinsSet, pnCounter, type ReceiptLevel, struct, view } from 'meldkit'
 import type { NodeReply } from '../../../src/node/node-event'
 import type { NodeRequest, NodeState } from './full-node'
 
 /**
- * Eventual data: a change adds an element to two sets, to both or neither. A counter would not do: what is joined
- * beyond a gap has the sum of its writer, changes that are not there yet included.
+ * A change adds an element to both sets atomically. A counter could not show that, because its delta includes the
+ * writer's earlier changes, even those not yet received.
  */
 export const Eventual = struct({ items: addWinsSet<number>(), twins: addWinsSet<number>() })
 /** Causal data: an element names those that its author had seen. */
@@ -20,13 +20,13 @@ export type Request =
   | { readonly strong: string; readonly read: true }
   | { readonly add: readonly string[]; readonly remove: readonly string[] }
 
-/** A reply as it stands in the history. */
+/** Converts a reply for the history. */
 export function plainReply(reply: NodeReply): unknown {
   if (reply.kind === 'data') return reply.data.v ?? null
   return reply.kind === 'updated' ? reply.result : null
 }
 
-/** The request of a node that JSON stands for. */
+/** Converts a JSON request for the node. */
 export function requestOf(request: Request, state: State): NodeRequest<typeof Eventual, typeof Causal> {
   if ('of' in request) {
     const { of, add } = request

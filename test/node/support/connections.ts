@@ -1,5 +1,5 @@
-// Nodes with connections as stores have them: each keeps the order of its messages, has a delay and codecs of its own,
-// and loses what is on its way when it ends. Either end learns that by itself, and may have a new connection by then.
+// A simulated network with connections like a store's. Each is ordered, has its own delay and codecs, and loses the
+// messages in flight when it ends. Each end notices that separately, perhaps after it has reconnected.
 
 import { type CausalContext, emptyContext, joinContexts } from 'meldkit'
 import type { DataClass } from '../../../src/node/node-message'
@@ -22,11 +22,11 @@ interface End {
   readonly name: string
   readonly role: Role
   readonly codec: ConnectionCodec
-  /** The life of the node at this end: later ones are larger. */
+  /** The instance of the node at this end. Later ones are larger. */
   readonly life: number
   /** When the last message to it arrives. */
   lastMs: number
-  /** Whether it knows of the connection, and whether it still hears what comes. */
+  /** True once this end knows of the connection. `isOpen` is true while it still receives. */
   isMet: boolean
   isOpen: boolean
   /** Changes that have come over the connection. */
@@ -46,9 +46,9 @@ export interface Sent {
   readonly to: string
   readonly of: DataClass
   readonly message: Broadcast['message']
-  /** The life of the receiver that it is for. */
+  /** The session of the receiver. */
   readonly life: number
-  /** Those that had come to the sender by then. */
+  /** The changes that the sender had received by then. */
   readonly heard: readonly Sent[]
 }
 
@@ -57,7 +57,7 @@ interface Running {
   readonly life: number
   readonly last: LastShort
   readonly timers: Map<string, object>
-  /** The connection over which it speaks to each peer. */
+  /** The connection on which it sends to each peer. */
   readonly wires: Map<string, Wire>
   state: NodeState
 }
@@ -65,7 +65,7 @@ interface Running {
 export interface ConnectionsOptions {
   readonly draw: (below: number) => number
   readonly options: (name: string) => NodeOptions
-  /** Changes the machine of a node, to make a mistake. */
+  /** Wraps the machine of a node, to inject a bug. */
   readonly wrap?: (machine: NodeMachine, name: string) => NodeMachine
   /** Makes the codec of one end of a connection, in place of the right one. */
   readonly codec?: (from: string, to: string, isShort: boolean, last: LastShort) => ConnectionCodec
@@ -90,14 +90,14 @@ export function connections({
 }: ConnectionsOptions) {
   const nodes = new Map<string, Running>()
   const disks = new Map<string, Map<string, Uint8Array>>()
-  /** What of each class is on the disk of a node. */
+  /** The saved changes of each node. */
   const durable = new Map<string, Record<DataClass, CausalContext>>()
   const queue: { readonly atMs: number; readonly run: () => void }[] = []
   const [notes, problems] = [new Map<string, number>(), [] as string[]]
   const wires: Wire[] = []
   let [nowMs, messages, lives] = [1, 0, 0]
 
-  /** What is due at one time happens in the order in which it was asked for. */
+  /** Tasks due at the same time run in the order in which they were scheduled. */
   const at = (atMs: number, run: () => void) => {
     let place = queue.length
     while (place > 0 && queue[place - 1]!.atMs > atMs) place--
@@ -123,7 +123,7 @@ export function connections({
     }
     if (effect.kind === 'send') {
       const { to, message } = effect
-      // A follower submits entries in the same form.
+      // A client submits its pending changes in the same form.
       const isSubmit = state.outbox.role === 'follower' && state.outbox.contacts.get(to)?.hello?.role === 'authority'
       const changes = !isSubmit && 'sync' in message && message.sync.kind === 'changes' ? message.sync : undefined
       send(running, name, to, codec => codec.encode(message), changes && [message.to as DataClass, changes, changes.to])
@@ -169,7 +169,7 @@ export function connections({
   const endsOf = (wire: Wire, name: string): readonly [own: End, other: End] =>
     wire.ends[0].name === name ? wire.ends : [wire.ends[1], wire.ends[0]]
 
-  /** Lets something happen at an end of a connection, after all that was sent to it before. */
+  /** Runs a task at one end, after all messages sent to it so far. */
   const arrive = (wire: Wire, end: End, run: () => void) => {
     end.lastMs = Math.max(end.lastMs, nowMs + wire.delayMs)
     at(end.lastMs, () => {
@@ -204,12 +204,12 @@ export function connections({
     })
   }
 
-  /** An end learns that there is a connection. It speaks over the newest. */
+  /** Notifies one end of a connection. It sends on its newest one. */
   const opened = (wire: Wire, end: End) => {
     const [, other] = endsOf(wire, end.name)
     const running = nodes.get(end.name)!
     const before = running.wires.get(other.name)
-    // Of two lives the later one stays.
+    // The connection to the later instance wins.
     if (before !== undefined && endsOf(before, other.name)[0].life > other.life) end.isOpen = false
     if (!end.isOpen) return
     if (before !== undefined) {
@@ -221,7 +221,7 @@ export function connections({
     running.wires.set(other.name, wire)
     const hidden = hiddenFrom(end.role === 'server' ? end.name : other.name)
     const hasOutbox = !isEarlier(end.name) && !isEarlier(other.name)
-    // A node that dials becomes a follower, which an earlier release never does.
+    // A node that dials uses the outbox protocol, which earlier releases lack.
     const isDialed = end.role === 'server' && !isEarlier(end.name)
     happen(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed })
   }
@@ -274,7 +274,7 @@ export function connections({
       })
       happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [], previous })
     },
-    /** Ends a node at once. What it sent last may still arrive. */
+    /** Stops a node immediately. Its last messages may still arrive. */
     stop(name: string) {
       const life = nodes.get(name)?.life
       nodes.delete(name)
@@ -297,7 +297,7 @@ export function connections({
         opened(wire, ends[0])
       })
     },
-    /** Ends a connection. What `by` had sent arrives if it is the one that closes it; all else is lost. */
+    /** Ends a connection. The messages of the closing node `by` still arrive, and the rest are lost. */
     end(wire: Wire, by?: string) {
       for (const end of wire.ends) {
         if (by !== undefined && end.name !== by) arrive(wire, end, () => closed(wire, end))
@@ -308,7 +308,7 @@ export function connections({
       }
     },
     isUp: (name: string) => nodes.has(name),
-    /** Whether there is a connection between two, or soon will be. */
+    /** Returns true if two nodes are connected or connecting. */
     isLinked: (one: string, other: string) =>
       wires.some(({ ends }) =>
         ends.every(({ name, life, isOpen }) => isOpen && [one, other].includes(name) && nodes.get(name)?.life === life),

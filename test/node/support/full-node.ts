@@ -86,7 +86,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly quorum?: { readonly [key: string]: Quorum<AnyCrdt> }
   readonly bounds?: Bounds
   readonly operationsMax?: number
-  /** Whether it numbers its writes, as a store does. Stories that list the effects of each step leave that out. */
+  /** True to number writes for recovery, as a store does. Tests that list the effects of each step turn it off. */
   readonly recovers?: boolean | undefined
   /** Changes the code that the node gets. */
   readonly code?: (all: NodeCode) => NodeCode

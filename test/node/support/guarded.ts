@@ -1,5 +1,5 @@
-// Nodes of which some may not write: n1 to n3 are the members, n6 may only read, n7 also tries whatever is forbidden,
-// and others may write.
+// A cluster with read-only nodes. n1 to n3 are the members, n6 may only read, n7 also sends forbidden requests, and the
+// rest may write.
 
 import { type OperationId, operationId } from 'meldkit'
 import { champGet } from '../../../src/core/collections/champ'
@@ -17,14 +17,14 @@ const attacker = 'n7'
 export const guard: ChangeFilter = ({ of, from }: IncomingChange) =>
   isReader(from) && ['strong', 'quorum', 'members'].includes(of) ? 'It may only read.' : undefined
 
-/** What no right node writes. */
+/** A value that no correct node writes. */
 const forbidden = -1
 
 type Known = Extract<StrongAsk, { kind: 'accept' }>['value']
-/** What the attacker has been told, oldest first: to write it again takes back what came later. */
+/** The values that the attacker has received, oldest first. Writing one again would undo later changes. */
 type Attacking = NodeState & { readonly told?: readonly Known[] }
 
-/** A node that tries every kind of forbidden ask beside what its clients ask for. */
+/** Makes a node send every kind of forbidden request, besides those of its clients. */
 export function attacking(machine: NodeMachine, id: string, kind: 'strong' | 'quorum'): NodeMachine {
   if (id !== attacker) return machine
   return {
@@ -50,7 +50,7 @@ function attackOf(
   { members, self }: NodeState,
   told: readonly Known[],
 ): NodeEffect {
-  // The parts of one random number, as if each was drawn.
+  // Splits one random number into several draws.
   const draw = (shift: number, count: number) => Math.floor(random / 6 / 7 ** shift) % count
   const to = guardedMembers[draw(0, 3)]!
   const name: AskName = {
@@ -105,7 +105,7 @@ function attackOf(
   return { kind: 'send', to, message: some[draw(5, some.length)]! }
 }
 
-/** A client of an earlier release, which passes over kinds of messages that it does not know. */
+/** A client of an earlier release, which skips unknown kinds of message. */
 export function earlier(machine: NodeMachine, id: string): NodeMachine {
   const isNew = ({ kind }: { readonly kind?: string }) => kind === 'proxy offer' || kind === 'denied'
   return {
@@ -117,7 +117,7 @@ export function earlier(machine: NodeMachine, id: string): NodeMachine {
   }
 }
 
-/** What must never be at any node, whoever tried to bring it there. */
+/** Returns a problem if a forbidden value has reached a node. */
 export function forbiddenIn({ self, members, strong, quorum }: NodeState): string | undefined {
   if (votersOf(members).includes(attacker)) return `${self} takes ${attacker} for a member`
   for (const [key, { value, promised }] of strong.acceptors) {

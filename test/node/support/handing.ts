@@ -1,10 +1,10 @@
-// Nodes whose disks hand writers over to the next start. They leave their writers now and then, and go on as a page
-// does that is hidden, so every crash may be the end of one that was closed.
+// Nodes that hand their writer ids over to the next start. They do so now and then and keep running, like a hidden
+// page. So any crash may act like closing the page.
 
 import type { NodeStart } from '../../../src/node/node-event'
 import type { ClusterEvent, ClusterMachine, Parts } from './node-cluster'
 
-/** The id of the storage, when a node starts. */
+/** Adds the storage's id to a start event. */
 export const uncopied = (event: ClusterEvent): ClusterEvent =>
   event.kind === 'start' ? ({ ...event, uncopiedId: 'disk' } satisfies NodeStart) : event
 

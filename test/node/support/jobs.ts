@@ -1,4 +1,4 @@
-// What a run over whole nodes consists of: schedules of a scenario, and searches for what must be found.
+// The jobs of check-nodes.ts: schedules of a scenario, and searches for injected bugs.
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { emptyTally, type Tally } from '../../guarantees/matrix'
@@ -7,7 +7,7 @@ import { allMistakes } from '../mutants'
 import { type NodeGaps, nodeGaps } from './node-gaps'
 import { allScenarios } from './scenarios'
 
-/** What must be found: the known mistakes, and data of weaker guarantees. */
+/** The checkers must catch the injected bugs, and data with a weaker guarantee than they expect. */
 export const searched = [...weaker, ...allMistakes]
 
 /** A part of the work, small enough to be shared out. */
@@ -31,8 +31,8 @@ export function resultOf(job: Job): Result {
 }
 
 /**
- * Where the search for rare mistakes begins: shortly before a schedule that shows them, which saves a minute. When
- * nodes change, it may be another schedule, and the search takes longer.
+ * The first seed for each rare bug, shortly before one that finds it. This saves a minute. After a change to nodes, the
+ * search may take longer again.
  */
 const begins: Readonly<Record<string, number>> = {
   'an ask for a copy of an earlier epoch is answered': 3100,
@@ -48,7 +48,7 @@ const begins: Readonly<Record<string, number>> = {
 
 const gapsOf = ({ of, times }: Extract<Job, { kind: 'search' }>): NodeGaps => {
   const about = searched[of]!
-  // What is rare takes long to find, so once must do.
+  // A rare bug is slow to find, so find it only once.
   return nodeGaps(about, about.within > 5000 ? 1 : times, about.within, begins[about.name])
 }
 
@@ -72,7 +72,7 @@ function runOf({ of, from, count }: Extract<Job, { kind: 'run' }>): Omit<Result,
   return { notes, tally }
 }
 
-/** Round after round, so that whenever it ends each scenario has had its share. */
+/** Interleaves the scenarios, so that each has had its share whenever time runs out. */
 export function* runsFor(schedules: number, first: number, isTimeUp: () => boolean): Generator<Job> {
   const perRound = allScenarios.reduce((sum, { share }) => sum + countOf(share), 0)
   for (let round = 0; round * perRound < schedules; round++) {
@@ -86,7 +86,7 @@ export function* runsFor(schedules: number, first: number, isTimeUp: () => boole
 
 const countOf = (share: number) => Math.round(100 * share)
 
-/** The longest first. To find each once shows that it is found, and several times how often. */
+/** Returns the longest searches first. Repeating a search measures how rare its bug is. */
 export function searches(times: number, skipsMutants: boolean): Iterator<Job> {
   const order = [...(skipsMutants ? weaker : searched).keys()].sort((a, b) => searched[b]!.within - searched[a]!.within)
   return order.map(of => ({ kind: 'search', of, times }) as const)[Symbol.iterator]()

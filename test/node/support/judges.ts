@@ -1,5 +1,4 @@
-// What each guarantee promises to clients of data that are at hand, as a verdict on what they saw and on what is there
-// in the end.
+// The checkers for guarantees with local reads. Each checks the clients' history and the final states.
 
 import {
   checkAcknowledged,
@@ -15,7 +14,7 @@ import {
 } from 'meldkit/check'
 import { boundMs, type Seen } from './client-data'
 
-/** What a node holds when everything is over. */
+/** The final state of a node. */
 export interface End {
   readonly replica: string
   readonly seen: Seen
@@ -24,13 +23,13 @@ export interface End {
 
 export interface Judge {
   readonly check?: (history: History) => Verdict
-  /** What is still lacking; undefined when all is well. */
+  /** Returns the problem with the final states, if any. */
   readonly end?: (ends: readonly End[], history: History) => string | undefined
 }
 
 const wrongIn = (verdict: Verdict) => (verdict.kind === 'violation' ? verdict.explanation : undefined)
 
-/** Equal bytes wherever the same was seen, and in the end that is everywhere. */
+/** Checks that equal changes give equal bytes, and that all nodes have converged. */
 function apart(ends: readonly End[]): string | undefined {
   const wrong = wrongIn(checkConvergence(ends.map(end => ({ ...end, at: 0 }))))
   const [first, ...others] = ends.map(({ replica, seen }) => ({ replica, text: textOf(seen) }))
@@ -40,17 +39,16 @@ function apart(ends: readonly End[]): string | undefined {
 
 const textOf = (seen: Seen) => JSON.stringify(Object.entries(seen).sort(([a], [b]) => (a < b ? -1 : 1)))
 
-/** Each for itself: no promise is made to who goes from node to node. */
+/** Treats each node as its own session: nothing is promised to a client that switches nodes. */
 const alone = (history: History): History =>
   history.map((operation, at) => ({ ...operation, process: `${operation.process} ${at}` }))
 
-/** The slowest clock counts 4 where 5 ms pass, and two whole milliseconds may be nearly one more. */
+/** The slowest clock counts 4 ms for every 5, and rounding can hide nearly one more. */
 const staleUsMax = ((boundMs + 1) * 1000 * 5) / 4
 
 /**
- * What was seen of each writer, as a register that it alone writes: the number of its last change. So bounds and
- * regularity, which speak of registers, can be checked on data of any type. Members are `n1` to `n3`: what others write
- * counts when one of these has it.
+ * Models each writer as a register that holds the number of its last change. So the register checkers for staleness and
+ * regularity work on any type. A non-member's write counts once a member (`n1` to `n3`) has it.
  */
 function writersOf(history: History): History {
   const written = new Map<string, number[]>()
@@ -74,7 +72,7 @@ function writersOf(history: History): History {
   return registers
 }
 
-/** Those of weak and of strong data are beside their clients. */
+/** The checkers of weak and strong data sit in the files of their clients. */
 export const judges = {
   eventual: {
     end: (ends, history) => apart(ends) ?? wrongIn(checkAcknowledged(history, ends)),
@@ -85,13 +83,13 @@ export const judges = {
   quorum: { check: history => checkRegular(writersOf(history), 'weak') },
 } satisfies { readonly [guarantee: string]: Judge }
 
-/** How old what is read may be, and how old it was. */
+/** The allowed and the observed staleness of reads. */
 export interface AgeBound {
-  /** By the clock of who reads. */
+  /** By the reader's clock. */
   readonly boundMs: number
-  /** By the true time, whatever clocks do. */
+  /** In true time, allowing for clock drift. */
   readonly allowedMs: number
-  /** The oldest that was read, in milliseconds. */
+  /** Returns the age of the stalest read, in milliseconds. */
   readonly oldestIn: (history: History) => number
 }
 
@@ -101,5 +99,5 @@ export const boundedAge: AgeBound = {
   oldestIn: history => timeStaleness(writersOf(history)).lag / 1000,
 }
 
-/** Of data whose disks are lost: what nobody else had is gone. */
+/** Checks only convergence, since a lost disk takes its unreplicated changes with it. */
 export const convergence: Judge = { end: apart }

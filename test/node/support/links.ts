@@ -27,7 +27,7 @@ interface Link {
   first: number
   sent: number
   received: number
-  /** Frames that have overtaken others. */
+  /** Frames that arrived out of order. */
   early: readonly Frame[]
   owesAnswer: boolean
   /** The ticks for which the peer has acknowledged nothing. */

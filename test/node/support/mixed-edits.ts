@@ -41,7 +41,7 @@ export const guest = 'guest'
 interface Effect {
   readonly likes?: number
   readonly votes?: number
-  /** A tag or a letter. Each is used once. */
+  /** A tag or a character. Each is used once. */
   readonly added?: string
   readonly removed?: readonly string[]
 }
@@ -107,7 +107,7 @@ export function mixedEdits(net: ReturnType<typeof connections>, draw: (below: nu
     stopped(name: string) {
       for (const each of made) each.isStopped ||= each.by === name
     },
-    /** What is wrong with the data of these nodes, once all is quiet. */
+    /** Returns the problem with the final data of these nodes, if any. */
     problem(names: readonly string[], isRestricted: boolean): string | undefined {
       for (const of of dataClasses) {
         const first = replicaAt(names[0] as string, of)

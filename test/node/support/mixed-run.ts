@@ -9,7 +9,7 @@ import { handing } from './handing'
 import { guest, mixedEdits, pages, tagsIn } from './mixed-edits'
 import { dice, type Mistake, type Run } from './reliable-run'
 
-/** What a run may have besides one server and its clients. */
+/** The optional features of a run, besides one server and its clients. */
 const features = [
   /** Two or three clients are connected to each other, too. */
   'tabs',
@@ -172,7 +172,7 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
       askMembers(pick(servers), added, [])
       return
     }
-    // Only a server whose data the others have is removed.
+    // A server is removed only after its data has reached the other servers.
     settle(2000)
     const gone = pick([servers[0] as string, ...servers])
     const others = servers.filter(name => name !== gone)

@@ -41,7 +41,7 @@ export interface ClusterState {
   readonly pending: readonly Pending[]
 }
 
-/** What a mutant changes. */
+/** The hooks for mutants. */
 export interface Parts {
   readonly node?: typeof node
   /** Wraps the machine of a node. */
@@ -54,25 +54,27 @@ export interface ClusterOptions {
   readonly faults?: readonly FaultKind[]
   readonly kinds?: readonly ('eventual' | 'causal' | 'strong' | 'members')[]
   readonly operations?: number
-  /** Whether all strong operations are on one register. */
+  /** True if all strong operations use one register. */
   readonly isContended?: boolean
   /** True if the registers are rows of one strong map. */
   readonly hasMap?: boolean
-  /** The members of the first epoch; all that start if left out. The others are there and may be added. */
+  /** The members of the first epoch. The remaining nodes may be added later. Default: all initial nodes. */
   readonly members?: readonly string[]
-  /** How many nodes must be able to answer all; all that start if members are given, else a majority. */
+  /**
+   * The number of nodes that must be able to answer. Default: all initial nodes if `members` is set, else a majority.
+   */
   readonly coreNodes?: number
-  /** Whether what is asked when all faults are over may be answered with unknown. */
+  /** True if a request may be `unknown` even after the faults have ended. */
   readonly mayBeUnknown?: boolean
-  /** Whether nodes leave for good and disks forget: then not all that was saved can be kept. */
+  /** True if nodes leave permanently and disks lose data, so that saved changes may be lost. */
   readonly isRisky?: boolean
-  /** Turns on recovery, and says how many nodes may lose data. */
+  /** Turns on recovery, and sets how many nodes may lose data. */
   readonly forgetfulNodes?: number
   readonly durationMs?: number
-  /** How long a client waits before it asks again; 2,500 if left out. */
+  /** The time before a client retries. Default: 2,500. */
   readonly timeoutMs?: number
   readonly parts?: Parts
-  /** What is wrong with a node after a step of it, beside the data. */
+  /** An extra invariant, checked after each step of a node. */
   readonly wrong?: (state: NodeState) => string | undefined
 }
 
@@ -137,14 +139,14 @@ function clusterNode(
   }
 }
 
-/** What a node hears of an event of the simulator. Of who is there it hears as of connections. */
+/** Converts a simulator event to a node event. A change of the node list becomes a connection event. */
 function toldOf(event: Event, state: State, first: readonly string[] | undefined): ClusterEvent {
   if (event.kind === 'request') return { ...event, request: requestOf(event.request, state) }
   if (event.kind === 'start' && first !== undefined) return { ...event, members: first }
   return event.kind === 'members' ? connection(event, state) : event
 }
 
-/** What a node hears when the simulator has others: one of them can be reached, or cannot any more. */
+/** Converts a change of the simulator's node list to a connect or a disconnect. */
 export function connection(
   event: Extract<ProtocolEvent<never, never, never>, { kind: 'members' }>,
   state: State,
@@ -157,13 +159,13 @@ export function connection(
   return { kind: 'connected', peer: come ?? state.self, wallMs, monotonicMs, random }
 }
 
-/** What is wrong with eventual data at any time. */
+/** Checks the invariant of eventual data. */
 function eventualWrong(replica: State['eventual']['sync']['replica']): string | undefined {
   const { items, twins } = view(Eventual, replica)
   return items.size === twins.size ? undefined : `${items.size} items have ${twins.size} twins`
 }
 
-/** What is wrong with causal data at any time. */
+/** Checks the invariant of causal data. */
 function causalWrong(replica: State['causal']['sync']['replica']): string | undefined {
   const { items, count } = view(Causal, replica)
   if (items.size !== count) return `${items.size} causal items are counted as ${count}`
@@ -176,7 +178,7 @@ function causalWrong(replica: State['causal']['sync']['replica']): string | unde
   return undefined
 }
 
-/** What differs between two nodes of which nothing is to happen any more. */
+/** Describes the difference between two final states, if any. */
 function difference(one: State, other: State): string | undefined {
   const isSame = (a: Uint8Array, b: Uint8Array) => Buffer.compare(a, b) === 0
   if (!isSame(encode(Eventual, one.eventual.sync.replica), encode(Eventual, other.eventual.sync.replica)))
@@ -248,7 +250,7 @@ export function nodeCluster(
       const state = cluster.get(stepped)
       if (state === undefined) return undefined
       const [eventual, causal] = [state.node.eventual.sync.replica, state.node.causal.sync.replica]
-      // Of each version once: most steps change neither.
+      // Check each version only once, since most steps change no data.
       const before = looked.get(stepped)
       looked.set(stepped, [eventual, causal])
       return (

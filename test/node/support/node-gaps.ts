@@ -1,4 +1,4 @@
-// How many schedules of whole nodes it takes until a mistake shows.
+// Counts the schedules needed to find an injected bug.
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import type { Mistake } from '../mutants'
@@ -10,7 +10,7 @@ export interface NodeGaps {
   readonly found: number
 }
 
-/** Runs seeds, from the first or a later one on, until something was seen so many times, or there are no more. */
+/** Runs seeds from `first` on, until the bug was found `times` times or the budget is spent. */
 export function nodeGaps({ scenario, mayStall }: Mistake, times: number, schedulesMax: number, first = 1): NodeGaps {
   let [found, schedules] = [0, 0]
   while (found < times && schedules < schedulesMax) {

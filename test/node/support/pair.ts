@@ -1,4 +1,4 @@
-// Nodes by hand: a small network without faults, for stories.
+// A small network of nodes without random faults, for scripted tests.
 
 import { type AnyCrdt, type Outcome, operationId } from 'meldkit'
 import type { NodeReply } from '../../../src/node/node-event'
@@ -12,7 +12,7 @@ type Happening = NodeEvent extends infer Event
   : never
 
 export interface Network {
-  /** Starts a node, perhaps with a program of its own. */
+  /** Starts a node, perhaps with its own options. */
   readonly start: (name: string, members: readonly string[], own?: NodeOptions) => void
   readonly stop: (name: string) => void
   readonly ask: (
@@ -20,42 +20,39 @@ export interface Network {
     request: NodeRequest,
     options?: { isRetry?: boolean; id?: string },
   ) => Outcome<NodeReply> | undefined
-  /** What came of the last operation under this writer's name. */
+  /** Returns the outcome of this writer's last operation. */
   readonly reply: (id: string) => Outcome<NodeReply> | undefined
-  /** Lets a node hear something, and gives its answer, if that was a request. */
+  /** Delivers an event to a node. Returns the outcome if it was a request. */
   readonly happen: (name: string, event: Happening) => Outcome<NodeReply> | undefined
-  /** Lets messages arrive, disks write, and timers run out, for so many milliseconds. */
+  /** Runs messages, writes and timers for some milliseconds. */
   readonly run: (ms: number) => void
-  /** Connects a client to a server; what they say waits for the next step or run. */
+  /** Connects a client to a server. Their messages wait for the next `step` or `run`. */
   readonly connect: (client: string, server: string) => void
   /** Connects two peers without roles, such as tabs or members. */
   readonly meet: (one: string, other: string) => void
-  /** Lets one message arrive, or one write be done. */
+  /** Delivers one message, or completes one write. */
   readonly step: () => void
-  /** Lets something else happen to a node, and what follows from it. */
+  /** Delivers an event to a node, and runs its consequences. */
   readonly tell: (name: string, event: Happening) => void
-  /** Lets something happen to a node once it has got what is on its way to it. */
+  /** Queues an event behind the messages in flight to a node. */
   readonly later: (name: string, event: Happening) => void
-  /** Lets something happen to several nodes at once, and then what follows from it. */
+  /** Delivers events to several nodes at once, and runs their consequences. */
   readonly tellAll: (events: readonly (readonly [string, Happening])[]) => void
   readonly state: (name: string) => NodeState
   readonly disk: (name: string) => Map<string, Uint8Array>
   readonly nowMs: () => number
-  /** Who is reached by nobody, and which two, such as `ann bob`, do not reach each other. */
+  /** The isolated nodes, and the partitioned pairs such as `ann bob`. */
   readonly cut: Set<string>
   readonly cutPairs: Set<string>
   readonly notes: string[]
   /** By how much wall clocks are off. */
   readonly skewMs: Map<string, number>
-  /**
-   * How long messages are on their way between two, such as `ann bob`, in the order in which they were sent. At once if
-   * left out.
-   */
+  /** The latency of pairs such as `ann bob`. Messages stay in order. Default: 0. */
   readonly latencyMs: Map<string, number>
   readonly sent: { readonly from: string; readonly to: string; readonly message: NodeMessage }[]
-  /** What nodes said to their applications of changes that others do not take. */
+  /** The rejections that nodes have reported to their applications. */
   readonly told: { readonly by: string; readonly effect: Extract<NodeEffect, { kind: 'rejected' }> }[]
-  /** What is done about writes: false keeps them from the disk. */
+  /** Set `areDone` to false to stall all disk writes. */
   readonly writes: { areDone: boolean }
 }
 
@@ -65,7 +62,7 @@ export const pairOf = (a: string, b: string) => [a, b].sort().join(' ')
 const briefIn = (message: NodeMessage) =>
   'sync' in message && message.sync.kind === 'changes' ? message.sync.brief : undefined
 
-/** Returns all that a message holds, as far as it is text. */
+/** Returns all text in a message. */
 export const textOf = (message: NodeMessage): string =>
   Buffer.concat([encodeMessage(message), briefIn(message)?.bytes ?? new Uint8Array()]).toString('latin1')
 
@@ -132,7 +129,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
     const due = () => queue.findIndex(({ at }) => at <= now)
     for (let at = due(); at >= 0; at = due()) {
       const next = queue.splice(at, 1)[0]!
-      // What is on its way when a connection closes never arrives.
+      // Messages in flight are lost when a connection closes.
       if (next.event.kind === 'message' && cutPairs.has(pairOf(next.event.from, next.to))) continue
       happen(next.to, next.event)
     }

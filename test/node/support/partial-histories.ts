@@ -40,7 +40,7 @@ const op = fc.oneof<fc.Arbitrary<Op>[]>(
   { weight: 4, arbitrary: fc.tuple(fc.constant('run'), fc.constantFrom(1, 5, 50, 1500)) } as never,
 )
 
-/** Plays a history, lets everybody meet, and looks. */
+/** Plays a history, connects all nodes, and checks the result. */
 export function play(ops: readonly Op[], options: WorldOptions = {}): void {
   const world = partialWorld(options)
   for (const client of clients) world.connect(client, 'one')
@@ -51,7 +51,7 @@ export function play(ops: readonly Op[], options: WorldOptions = {}): void {
     else if (each[0] === 'disconnect') world.disconnect(each[1], each[2])
     else if (each[0] === 'restart') world.restart(each[1])
     else if (each[0] === 'permit') {
-      // Who may change everything may empty it, too.
+      // The lying client keeps its permissions: with write access to a field, it could legitimately empty it.
       if (each[1] !== options.liar) world.permit(each[1], each[2])
     } else if (each[0] === 'run') world.run(each[1])
   }

@@ -1,5 +1,5 @@
-// Two servers, a client that gets everything, and clients that lack fields, with links that come and go.
-// Every word says of which field it is, so that messages can be searched for what they must not hold.
+// Two servers, a client that reads everything, and clients that may not read some fields, with changing connections.
+// Every word names its field, so that messages can be searched for leaks.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
 import { fieldSet } from '../../../src/node/field-set'
@@ -19,7 +19,7 @@ const boards = {
 }
 const namesOf = (denied: readonly Field[]) => classes.flatMap(of => denied.map(field => `${of} ${field}`)).sort()
 
-/** Who is there; clients are allowed to read what is not listed. */
+/** The nodes. A client may read every field that is not listed for it. */
 export const servers = ['one', 'two'] as const
 export const clients = ['full', 'ann', 'bob', 'cy'] as const
 export type Name = (typeof servers)[number] | (typeof clients)[number]
@@ -32,7 +32,7 @@ export interface PartialWorld {
   /** Opens or closes the connection between two. */
   readonly connect: (one: Name, other: Name) => void
   readonly disconnect: (one: Name, other: Name) => void
-  /** What one permits a client to read, from now on. */
+  /** Sets the fields that a client may not read. */
   readonly permit: (client: Name, denied: readonly Field[]) => void
   readonly restart: (name: Name) => void
   /** Adds a word to some fields in one change, as far as the writer has them. */
@@ -43,7 +43,7 @@ export interface PartialWorld {
   /** Words that must be there: all that were written and removed by nobody. */
   readonly expected: (of: Of, field: Field) => readonly string[]
   readonly shown: (name: Name, of: Of, field: Field) => readonly string[]
-  /** Without words whose writer lost the right to read them before they had come to a server. */
+  /** Omits the words whose writer lost its read permission before they reached a server. */
   readonly sure: (words: readonly string[]) => readonly string[]
   readonly bytes: (name: Name, of: Of, without: readonly Field[]) => string
   /** Messages that held what their receiver must not read. */
@@ -52,14 +52,14 @@ export interface PartialWorld {
 
 const wordOf = (field: Field, of: Of, n: number) => `<${field}${of[0]}${n}>`
 
-/** Changes the machine of a node, to make a mistake. */
+/** Wraps the machine of a node, to inject a bug. */
 export type Wrap = (machine: NodeMachine) => NodeMachine
 
 export interface WorldOptions {
   readonly wrap?: Wrap
-  /** Whether logs reach nowhere and all states count as large: then they travel in fragments, or by fingerprints. */
+  /** True to keep no logs and treat all states as large, which forces fragments and range comparison. */
   readonly isFar?: boolean
-  /** A client that takes all that it gets for everything, whatever the server says. */
+  /** A client that treats its partial data as complete, ignoring the server. */
   readonly liar?: Name
 }
 
@@ -83,7 +83,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
   const lacks = (name: string) => rights[name] ?? []
   let [count, looked] = [0, 0]
 
-  /** Looks at what was sent since the last look, with the rights of now. */
+  /** Checks the messages since the last call against the current permissions. */
   const look = (isHidden = (_from: string, to: string, field: Field) => lacks(to).includes(field)) => {
     for (; looked < net.sent.length; looked++) {
       const { from, to, message } = net.sent[looked]!
@@ -113,7 +113,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
   const connect = (one: Name, other: Name) => {
     look()
     if (one === other || links.has(pair(one, other))) return
-    // Other clients have nothing but its word.
+    // Other clients could not verify its claims.
     if ([one, other].includes(liar as Name) && !isServer(one) && !isServer(other)) return
     links.add(pair(one, other))
     net.cutPairs.delete(pair(one, other))
@@ -153,13 +153,13 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     permit(client, denied) {
       look()
       const before = lacks(client)
-      // What no server has yet of a field that the client may not read any more is lost.
+      // Unsent changes of a field are lost with the permission to read it.
       for (const field of denied)
         for (const of of classes)
           for (const word of mine.get(`${client} ${of} ${field}`) ?? [])
             if (servers.every(server => shown(server, of, field).includes(word) === removed.has(word))) unsure.add(word)
       rights[client] = denied
-      // The connections stay: the server tells the client, behind all that is on its way.
+      // The connections stay open, and the client learns of it after the messages in flight.
       for (const server of linked(client).filter(isServer)) {
         net.later(client, { kind: 'disconnected', peer: server })
         const [name, event] = opened(client, server)

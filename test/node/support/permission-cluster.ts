@@ -1,6 +1,6 @@
-// Servers with rules, and clients that try everything: n1 to n3 are the members. n4 may change the field `left`, n5
-// `right` and say what it does, all others may only read. Whoever makes something puts its name on it, so that nobody
-// needs to know how it came somewhere. Connections are ordered and lossless (`links.ts`), so all nodes run the outbox
+// Servers with rules, and clients that try every kind of write. n1 to n3 are the members. n4 may change the field
+// `left`, n5 may change `right` and its presence, and the rest may only read. Each value names its author, so the
+// checks need not know its route. Connections are ordered and lossless (`links.ts`), so all nodes run the outbox
 // protocol.
 
 import {
@@ -52,10 +52,7 @@ const mayChange = (name: string, field: string): boolean => isServer(name) || ri
 
 const mayChangeAny = (name: string): boolean => isServer(name) || rights[name] !== undefined
 
-/**
- * The rule of each server: all who may have had a hand in it must be allowed to change all that is changed. A server is
- * believed.
- */
+/** The servers' rule: the sender and all writers need permission for every changed field. Servers are trusted. */
 export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) => {
   if (isServer(from)) return undefined
   const names = [...new Set([...writers, from])]
@@ -64,7 +61,7 @@ export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) 
   return isAllowed ? undefined : `${names.join(' and ')} may not change ${data.join(' and ')}.`
 }
 
-/** How somebody tries to change something. */
+/** The kinds of write that clients try. */
 const ways = ['add', 'add', 'both', 'remove', 'import', 'weak', 'strong', 'quorum', 'members'] as const
 type Request = {
   readonly way: (typeof ways)[number]
@@ -72,7 +69,7 @@ type Request = {
   readonly side: Side
   readonly number: number
 }
-/** What was made, as far as it must stay. */
+/** The element that a request added, if it must survive. */
 type Answer = { readonly made: string; readonly of: DataClass; readonly side: Side } | null
 
 type Event = ProtocolEvent<Frame, Request, Snapshot>
@@ -88,7 +85,7 @@ interface Waiting {
 
 export interface PermissionState {
   readonly node: State
-  /** The storage with the writes that are under way. */
+  /** The storage, including running writes. */
   readonly disk: Snapshot
   /** Changes that must stay, once they are saved. */
   readonly waiting: readonly Waiting[]
@@ -97,18 +94,17 @@ export interface PermissionState {
 
 export interface PermissionOptions {
   readonly faults?: readonly FaultKind[]
-  /** Whether disks forget and nodes leave for good: then what only they had is gone. */
+  /** True if disks lose data and nodes leave permanently, so that unreplicated changes may be lost. */
   readonly isRisky?: boolean
-  /** What a mutant changes. */
+  /** The hooks for mutants. */
   readonly changeFilter?: ChangeFilter
   readonly machine?: (machine: NodeMachine<Data, Data>, id: string) => NodeMachine<Data, Data>
 }
 
-/** What is known of a run beside its nodes. */
+/** The checker's records of a run. */
 interface Known {
   /**
-   * Where an element was added, by its text, and with which dot: one whose dot was seen and that is not there was
-   * removed.
+   * The field and dot of each added element, by its text. A node that has the dot but not the element has removed it.
    */
   readonly made: Map<
     string,
@@ -123,23 +119,17 @@ const shownBy = (state: State, of: DataClass) =>
 const elementsOf = (state: State, of: DataClass, side: Side): ReadonlySet<string> =>
   view(Fields, shownBy(state, of))[side]
 
-/**
- * Who may remove something or change the members adds something instead: then whatever goes was removed by somebody who
- * may not.
- */
+/** Turns permitted removals and membership changes into additions. So any removal that takes effect was forbidden. */
 const asked = (request: Request, self: string): Request => {
   const { way, side } = request
   const mayDoIt = way === 'members' ? isServer(self) : way === 'remove' && mayChange(self, side)
   return mayDoIt ? { ...request, way: 'add' } : request
 }
 
-/**
- * What a node is asked for. What others made is claimed in an import: the name of n4 stands on a change that n4 never
- * made.
- */
+/** Builds the node's request. An import forges a change in the name of n4. */
 function requestOf({ way, of, side, number }: Request, self: string, state: State): NodeRequest<Data, Data> {
   const text = `${self}:${number}`
-  // What it made itself it may take back before anybody has it.
+  // Pick another writer's element, since a client may withdraw its own before it is sent.
   const victim = [...elementsOf(state, of, side)].find(each => !each.includes(`${self}:`)) ?? text
   switch (way) {
     case 'add':
@@ -156,7 +146,7 @@ function requestOf({ way, of, side, number }: Request, self: string, state: Stat
     case 'remove':
       return { kind: 'change', of, recipe: edit => edit[side].remove(victim) }
     case 'import': {
-      // All that is here, with a forged change: a full state, and no delta.
+      // A full snapshot that includes a forged change.
       const forger = replica(
         Fields,
         replicaId('n4', 1e12 + 2 * number + (of === 'causal' ? 1 : 0)),
@@ -216,7 +206,7 @@ function permissionNode(
       let { random } = event
 
       function answer({ operation, outcome }: Extract<NodeEffect, { kind: 'reply' }>): void {
-        // Of what others must agree on nobody waits for the answer.
+        // Requests that need agreement are not awaited.
         if (event.kind !== 'request' || event.operation !== operation) return
         const changed = outcome.kind === 'ok' && outcome.value.kind === 'changed' ? outcome.value.operation : undefined
         const { way, of, side, number } = asked(event.request, id)
@@ -279,10 +269,7 @@ function permissionNode(
   }
 }
 
-/**
- * What a node has that its maker had no right to make, or lacks that nobody had a right to remove; what it made itself
- * it may have for a while.
- */
+/** Finds a forbidden addition or removal on a node. The node's own pending changes are exempt. */
 export function forbiddenAt(
   self: string,
   { node: state, nowMs }: PermissionState,
@@ -372,8 +359,7 @@ export function permissionCluster(
 }
 
 /**
- * All have the same, readers as well; nothing allowed is lost; and nothing forbidden is left, also not where it was
- * made.
+ * Checks that all nodes have converged, no allowed change is lost, and no forbidden one remains, even on its author.
  */
 function lackingIn(
   cluster: ReadonlyMap<string, PermissionState>,
@@ -383,7 +369,7 @@ function lackingIn(
 ): string | undefined {
   const [first, ...others] = [...cluster]
   if (first === undefined) return undefined
-  // A void needs all members. While one is gone, forbidden changes stay in the outboxes of their authors.
+  // A final rejection needs all members. While one is missing, forbidden changes stay in their authors' outboxes.
   const canVoid = servers.every(name => cluster.has(name))
   for (const of of classes) {
     const bytesOf = ({ node: state }: PermissionState) =>

@@ -1,4 +1,4 @@
-// What is promised of joined quorum data: a read has every change that was acknowledged before it, each once.
+// Checks quorum data of mergeable types: a read includes each earlier acknowledged change exactly once.
 
 import { type AnyCrdt, type Delta, encode, merge, view } from 'meldkit'
 import { type History, type Operation, operationText, type Verdict } from 'meldkit/check'
@@ -62,7 +62,7 @@ export function checkJoined(history: History): Verdict {
   return { kind: 'ok', guarantee, steps: history.length }
 }
 
-/** What is wrong with all that nodes hold when everything is over. */
+/** Returns the problem with the nodes' final copies, if any. */
 export function heldWrong(
   key: string,
   type: AnyCrdt,
@@ -76,7 +76,7 @@ export function heldWrong(
   if (first === undefined) return undefined
   const all = others.reduce((joined, copy) => merge(type, joined, copy), first)
   const caches = states.flatMap(({ quorum }) => champGet(quorum.caches, key)?.history.copy ?? [])
-  // However its changes have come, a copy is the state that they make.
+  // Copies with the same changes must have the same bytes, whatever their order of arrival.
   const text = (copy: Delta<AnyCrdt>) => encode(type, copy).join()
   for (const copy of [...copies, ...caches])
     for (const other of [...copies, all])

@@ -25,7 +25,7 @@ import type { NodeEvent, NodeMachine, NodeMessage, NodeRequest, NodeState } from
 import { node } from './full-node'
 import { checkJoined, checkMonotonic, heldWrong, shownOf } from './quorum-checks'
 
-/** A change adds a number and counts it: what is made twice is counted twice. */
+/** A change adds a number and counts it, so the count reveals a change that was applied twice. */
 export const Tally = struct({ items: addWinsSet<number>(), count: pnCounter() })
 /** The same with a row for each number, beside rows that all changes overwrite and delete. */
 export const Ledger = orMap(struct({ count: pnCounter(), note: lwwRegister('') }))
@@ -42,24 +42,23 @@ export interface QuorumClusterOptions {
   readonly faults?: readonly FaultKind[]
   readonly declared?: QuorumOptions
   readonly nodes?: number
-  /** The members of the first epoch; all that start if left out. */
+  /** The members of the first epoch. Default: all initial nodes. */
   readonly members?: readonly string[]
   readonly operations?: number
-  /** How many nodes must be able to answer all, where no majority is enough. */
+  /** The number of nodes that must be able to answer, if a majority is not enough. */
   readonly coreNodes?: number
-  /** Whether what is asked when all faults are over may be answered with unknown, as who was removed must. */
+  /** True if a request may be `unknown` even after the faults have ended, as on a removed member. */
   readonly mayBeUnknown?: boolean
-  /** Turns on recovery, and says how many nodes may lose data. */
+  /** Turns on recovery, and sets how many nodes may lose data. */
   readonly forgetfulNodes?: number
   readonly durationMs?: number
   readonly timeoutMs?: number
-  /** What registers promise; regular if left out. */
+  /** The checker for registers. Default: regularity. */
   readonly check?: (history: History) => Verdict
-  /** Wraps the machine of a node: for mistakes. */
+  /** Wraps the machine of a node, to inject a bug. */
   readonly machine?: (machine: NodeMachine, id: string) => NodeMachine
-  /** Judges what others change. */
   readonly changeFilter?: ChangeFilter
-  /** What is wrong with a node after a step of it. */
+  /** An extra invariant, checked after each step of a node. */
   readonly wrong?: (state: NodeState) => string | undefined
 }
 

@@ -1,5 +1,5 @@
-// A run of servers, clients and tabs whose connections break while they write, and come back. A seed is a schedule. In
-// the end all must have the same, each change once, without anybody having to ask twice; and then there is silence.
+// Servers, clients and tabs write while their connections break and reconnect. A seed determines the schedule. They
+// must converge without retries, apply each change once, and then stop sending.
 
 import {
   addWinsSet,
@@ -33,7 +33,7 @@ export const Page = struct({
 
 export type Mistake = Pick<ConnectionsOptions, 'wrap' | 'codec'>
 
-/** A change that somebody made. */
+/** A change made during the run. */
 interface Made {
   readonly by: string
   readonly of: (typeof dataClasses)[number]
@@ -41,11 +41,11 @@ interface Made {
   readonly operation: OperationId
   readonly what: 'add' | 'like' | 'write' | 'vote' | 'remove'
   readonly word: string
-  /** Whether its loss would be a mistake: not if the only one that had it is gone. */
+  /** True if it must survive. False once the only node that had it has lost it. */
   isSure: boolean
 }
 
-/** What a run was like. */
+/** The result of a run. */
 export interface Run {
   readonly problem: string | undefined
   readonly notes: ReadonlyMap<string, number>
@@ -70,7 +70,7 @@ const pausesMs = [0, 0, 0, 0, 1, 2, 4, 7, 15, 40, 120, 400, 1600]
 export function reliableRun(seed: number, mistake: Mistake = {}): Run {
   const draw = dice(seed)
   const pick = <T>(from: readonly T[]): T => from[draw(from.length)] as T
-  // Most runs are small, so that each change meets every other; some have so many clients that there is a pace.
+  // Most runs are small, so that changes interact. Some have enough clients for the server to space its messages.
   const clientsCount = draw(12) === 0 ? 45 : 2 + draw(5)
   const servers = ['one', 'two', 'three'].slice(0, 1 + draw(3))
   const members = pick([[], servers, servers.slice(0, 1)])
@@ -126,7 +126,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     homes.set(name, home)
     net.connect(name, home, 1 + draw(draw(4) === 0 ? 150 : 20))
   }
-  /** Everybody who has no connection gets one. */
+  /** Reconnects all disconnected nodes. */
   const mend = () => {
     for (const name of [...servers, ...clients]) if (!net.isUp(name)) net.start(name, members)
     for (const [i, server] of servers.entries())
@@ -198,13 +198,13 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
     net.run(pick(pausesMs))
   }
   mend()
-  // An end that does not know yet that its connection is over has a new one a little later.
+  // Repeat, because an end may notice a closed connection late.
   for (let i = 0; i < 3; i++) {
     net.run(200)
     mend()
   }
   const before = net.notes.get('sent again') ?? 0
-  // Less than after what nobody has acknowledged is sent again.
+  // Shorter than the retry timeout.
   net.run(3000)
   const names = [...servers, ...clients]
   // A tab of an earlier release repeats its changes to the other tabs, which ignore it while they follow a server.
@@ -229,7 +229,7 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
 
 type Named = readonly (readonly [name: string, state: NodeState])[]
 
-/** Whether all have the same, with each change once. */
+/** Checks that all nodes have converged, with each change applied once. */
 function lacking(nodes: Named, made: readonly Made[]): string | undefined {
   for (const of of dataClasses) {
     const replicas = nodes.map(([, state]) => shownOf(state, of) as never)
@@ -260,12 +260,12 @@ function lacking(nodes: Named, made: readonly Made[]): string | undefined {
   return undefined
 }
 
-/** Whether somebody was sent nothing but what had gone over the same connection before, in either direction. */
+/** Finds a message that only repeats changes already sent on its connection, in either direction. */
 function twice(wires: readonly Wire[]): string | undefined {
   const seenIn = memoByIdentity(({ bytes }: Wire['sent'][number]['message']) => decode(Page, bytes).seen)
   for (const { sent } of wires)
     for (const [i, { from, to, of, message, life, heard }] of sent.entries()) {
-      // What was for an earlier life counts for nothing, and its own changes everybody sends by itself.
+      // Messages to an earlier session do not count, and a node always sends its own changes.
       const isOwn = seenIn(message).ids.every(id => id.startsWith(`${from}#`))
       const before = sent.slice(0, i).filter(other => other.from === from && other.life === life)
       if (!isOwn) before.push(...heard.filter(other => other.life === message.session))
@@ -276,7 +276,7 @@ function twice(wires: readonly Wire[]): string | undefined {
   return undefined
 }
 
-/** Whether somebody does not know in the end that the members have saved its changes. */
+/** Finds a node that never learned that the members have saved its changes. */
 function unsaved(
   names: readonly string[],
   members: readonly string[],

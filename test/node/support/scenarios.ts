@@ -1,4 +1,4 @@
-// The scenarios in which whole nodes are tried, and the notes that they must reach.
+// The simulator scenarios for whole nodes, and the rare branches that they must reach.
 
 import type { Guarantee } from 'meldkit'
 import type * as checkers from 'meldkit/check'
@@ -24,26 +24,26 @@ export const memberScenario: ClusterOptions = {
   operations: 10,
 }
 
-/** The same for nodes that say how old they are. */
+/** The same for nodes that report the age of their data. */
 export const agingMembers: ClusterOptions = { ...memberScenario, kinds: ['members', 'eventual', 'causal'] }
 
-/** Who has forgotten what it promised: no vote and no answer of it can be relied on. */
+/** The faults after which a node has forgotten its promises, so that its votes are unreliable. */
 const forgetful: readonly FaultKind[] = ['rollback', 'amnesia-same-id']
 const rememberingFaults = allFaults.filter(kind => !forgetful.includes(kind))
-/** Those after which all who were there at first are still there, with their disks. */
+/** The faults that keep all initial nodes and their disks. */
 const stayingFaults: readonly FaultKind[] = [...usualFaults, 'join']
 
-/** Members that are known from the start, whoever joins. Members that leave without notice count as out of reach. */
+/** A fixed member list. Joining nodes are not members, and a member that leaves counts as unreachable. */
 const fixed = { members: ['n1', 'n2', 'n3'], coreNodes: 16 } as const
-/** Clients with little patience, who may give up also when all is calm again. */
+/** Clients with a short timeout, which may give up even after the faults have ended. */
 const impatient = { ...fixed, timeoutMs: 500, mayStall: true, faults: stayingFaults } as const
 const abandoned = { ...fixed, faults: rememberingFaults, mayBeUnknown: true, mayStall: true } as const
 
-/** One member loses data. It needs all others in order to catch up, and an operation may end meanwhile. */
+/** One member loses data. It needs all other members to catch up, and an operation may time out meanwhile. */
 const losing = { forgetfulNodes: 1, coreNodes: 16, mayBeUnknown: true, durationMs: 3000, operations: 12 } as const
 /** The storage reports the loss, so the promise holds under all other faults. */
 export const truncatedLog = { ...losing, faults: [...usualFaults, 'truncated-log'] } as const
-/** Only the others can tell, so they must be reachable when the member starts. */
+/** Only the other members can detect the loss, so they must be reachable when the member starts. */
 export const silentLoss = {
   ...losing,
   faults: [...dataLossFaults, 'duplication', 'reordering', 'retry', 'abandon', 'drift'],
@@ -62,7 +62,7 @@ export const contendedStrong: ClusterOptions = {
   faults: stayingFaults,
 }
 
-/** Some may only read, and one of them tries to write all the same. What it asks for again is unknown to it. */
+/** Some clients may only read, and one of them tries to write anyway. Its retries are `unknown`. */
 const guardedFaults = {
   nodes: 7,
   members: guardedMembers,
@@ -81,7 +81,7 @@ export const guardedStrong: ClusterOptions = {
     machine: (machine, id) => attacking(machine as unknown as NodeMachine, id, 'strong') as unknown as ClusterMachine,
   },
 }
-/** Clients whose program knows no proxies: what is rejected they learn from silence. */
+/** Clients of a release without proxies, for which a rejection looks like a timeout. */
 const guardedEarlier: ClusterOptions = {
   ...guardedStrong,
   parts: {
@@ -184,10 +184,10 @@ const nodeScenarios: readonly Row<ClusterOptions>[] = [
   { name: 'members that some may not change', share: 0.3, ...guardedMemberChanges },
 ]
 
-/** Weak data have clients and checks of their own. */
+/** Weak data has its own clients and checks. */
 const weakScenarios: readonly Row<WeakClusterOptions>[] = [
   { name: 'weak data', share: 5, judged: ['weak', 'checkWeak'], faults: allFaults },
-  // Not those after which the one in the middle is gone for good.
+  // Excludes the faults that permanently remove the hub.
   {
     name: 'weak data that are passed on',
     share: 1,
@@ -206,7 +206,7 @@ const weakScenarios: readonly Row<WeakClusterOptions>[] = [
   },
 ]
 
-/** Data that are at hand, as clients see them who go from node to node. */
+/** Locally read data, with clients that switch nodes. */
 const clientScenarios: readonly Row<ClientOptions>[] = [
   {
     name: 'eventual data',
@@ -233,7 +233,7 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
     mayStall: true,
     faults: allFaults,
   },
-  // What a token says holds whatever disks forget.
+  // Session tokens must hold even if disks lose data.
   {
     name: 'session data',
     share: 6,
@@ -315,7 +315,7 @@ const quorumScenarios: readonly Row<QuorumClusterOptions>[] = [
 /** Servers with rules, and clients that try every kind of write. */
 const permissionScenarios: readonly Row<PermissionOptions>[] = [
   { name: 'permissions', share: 1.2, judged: ['permissions', 'forbiddenAt', 'lackingIn'], faults: stayingFaults },
-  // Of who leaves for good nobody knows whether it still tells others what it has.
+  // A node that leaves permanently may or may not have passed on its changes.
   {
     name: 'permissions of nodes that leave, join and forget',
     share: 1.2,
@@ -326,27 +326,27 @@ const permissionScenarios: readonly Row<PermissionOptions>[] = [
   },
 ]
 
-/** Ages that nodes tell, judged by somebody who knows what each had at every moment. */
+/** The reported ages of data, checked against each node's true history. */
 const ageScenarios: readonly Row<AgingOptions>[] = [
   { name: 'ages', share: 0.2 },
   { name: 'ages while members change', share: 0.2, ...agingMembers },
   { name: 'ages of nodes that leave, join and forget', share: 0.2, faults: allFaults, isRisky: true },
 ]
 
-/** Those of `permission-cluster.ts`: nothing forbidden anywhere; nothing allowed lost, and all have the same. */
+/** The checkers of `permission-cluster.ts`: no forbidden change anywhere, no allowed change lost, and convergence. */
 export type PermissionChecker = 'forbiddenAt' | 'lackingIn'
 
-/** What is said of a scenario beside its options. */
+/** The metadata of a scenario. */
 interface About {
   readonly name: string
-  /** How many of 60 schedules it has, about. */
+  /** Its approximate share of every 60 schedules. */
   readonly share: number
-  /** The guarantee that is judged, and the checkers of `meldkit/check` that do it. */
+  /** The guarantee under test, and its checkers from `meldkit/check`. */
   readonly judged?:
     | readonly [guarantee: Guarantee, ...checkers: (keyof typeof checkers)[]]
     | readonly ['permissions', ...checkers: PermissionChecker[]]
   readonly age?: AgeBound
-  /** Whether an operation may stay unanswered: a node that was removed answers nothing for sure. */
+  /** True if an operation may stay unanswered, as on a removed node. */
   readonly mayStall?: boolean
 }
 

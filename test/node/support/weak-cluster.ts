@@ -1,4 +1,4 @@
-// Nodes with weak data under the simulator: who says what is seen, by whom, for how long.
+// Simulates nodes with weak data, and checks which values each node shows, and for how long.
 
 import {
   type Json,
@@ -21,7 +21,7 @@ import { node } from './full-node'
 import type { AgeBound } from './judges'
 
 const times = { expireMs: 400, gatherMs: 5, writersMax: 100 }
-/** Presence, a register, and positions that nobody repeats. */
+/** Presence, a register, and positions that are never refreshed. */
 const data = [
   { ...times, name: 'here', isRepeated: true },
   { ...times, name: 'slide', isRepeated: true },
@@ -34,10 +34,7 @@ type Request =
   | { readonly leave: WeakName }
   | { readonly read: WeakName; readonly of: string }
 
-/**
- * The faults that hold no message back: then nothing of `spot` is seen after so long, by clocks that are off by a
- * fifth.
- */
+/** The faults that delay no message. Under them, `spot` must expire on time, allowing for 20 % clock drift. */
 const strictFaults: readonly FaultKind[] = allFaults.filter(
   kind => !['reordering', 'delay', 'clog', 'swizzle-clog', 'pause', 'slow'].includes(kind),
 )
@@ -48,7 +45,7 @@ export const strict = {
   operations: 24,
 } as const satisfies WeakClusterOptions
 
-/** How old what nobody repeats is when it is read. */
+/** The staleness of values that are never refreshed. */
 export const weakAge: AgeBound = {
   boundMs: times.expireMs,
   allowedMs: strict.goneMs,
@@ -69,14 +66,14 @@ interface ClusterState {
 export interface WeakClusterOptions {
   readonly faults?: readonly FaultKind[]
   readonly nodes?: number
-  /** Whether all nodes but the first are connected with that one alone. */
+  /** True if all nodes connect only to the first one. */
   readonly isStar?: boolean
-  /** After how long nothing may be seen of what was said under `spot`; a minute if left out. */
+  /** The time after which a value of `spot` must have expired. Default: a minute. */
   readonly goneMs?: number
   readonly operations?: number
-  /** What clients speak of; everything if left out. */
+  /** The fields that clients use. Default: all. */
   readonly about?: readonly WeakName[]
-  /** What a mutant changes. */
+  /** Wraps the machine of a node, to inject a bug. */
   readonly machine?: (machine: NodeMachine, id: string) => NodeMachine
 }
 
@@ -100,7 +97,7 @@ function weakNode(
   const Nothing = struct({})
   const machine = wrap(node({ eventual: Nothing, causal: Nothing, strong: [], weak: data })({ id }) as never, id)
 
-  /** What the node hears of an event; undefined for nothing. */
+  /** Converts a simulator event to a node event, if there is one. */
   function toldOf(event: Event, state: NodeState): NodeEvent | undefined {
     const { wallMs, monotonicMs, random } = event
     const moment = { wallMs, monotonicMs, random }
@@ -126,7 +123,7 @@ function weakNode(
     step(state, event) {
       const { monotonicMs: nowMs } = event
       if (event.kind === 'request' && event.isRetry === true) {
-        // A second time would be another one, later.
+        // A retry would be a new write with a later timestamp.
         const outcome = unknown(event.operation, 'It may have been said.')
         return { state, effects: [{ kind: 'reply', operation: event.operation, outcome }] }
       }
@@ -157,7 +154,7 @@ function weakNode(
   }
 }
 
-/** What is wrong when a node does not see what it has just said. */
+/** Checks that a node reads its own write. */
 function ownWrong(request: Request, state: Pick<ClusterState, 'node' | 'nowMs'>, id: string): string | undefined {
   if (!('say' in request)) return undefined
   const slots = shown(
@@ -171,7 +168,7 @@ function ownWrong(request: Request, state: Pick<ClusterState, 'node' | 'nowMs'>,
     : `${id} says ${request.say} under ${request.datum} and does not see it`
 }
 
-/** What is shown in the name of another. */
+/** Finds a value that is shown under the wrong writer. */
 function forged(state: Pick<ClusterState, 'node' | 'nowMs'>): string | undefined {
   for (const at of data.keys())
     for (const { writer, content } of shown(state, at)) {
@@ -181,7 +178,7 @@ function forged(state: Pick<ClusterState, 'node' | 'nowMs'>): string | undefined
   return undefined
 }
 
-/** What is still lacking: everybody is to show the latest of each writer that lives, and nothing else. */
+/** Checks that every node shows exactly the latest value of each running writer. */
 function lacking(cluster: Cluster<ClusterState>): string | undefined {
   for (const [at, { name, isRepeated }] of data.entries()) {
     const live = [...cluster].flatMap(([id, { node: state }]) => {
@@ -236,7 +233,7 @@ export function weakCluster(
     check(history: History) {
       const seen = history.filter(({ name: of }) => of === 'read' || of === 'write')
       const all = checkWeak(seen)
-      // What is repeated is shown as long as its writer lives.
+      // A refreshed value stays visible while its writer runs.
       return all.kind === 'ok'
         ? checkWeak(
             seen.filter(({ key }) => key === 'spot'),

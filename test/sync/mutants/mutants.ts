@@ -1,5 +1,4 @@
-// Known mistakes of anti-entropy, each made around the library's own machine, and in how many schedules it must be
-// seen.
+// Injected bugs in anti-entropy. Each wraps the real machine.
 
 import {
   type AnyCrdt,
@@ -20,16 +19,16 @@ import { hearing, saying, type Tampering, tampered } from './tampering'
 export interface SyncMutant {
   readonly name: string
   readonly story: string
-  /** Of 4,000 random runs, how many showed it by protocols.md, section 12: not converged, or causality broken. */
+  /** The failures in 4,000 random runs, from section 12 of protocols.md: no convergence, and broken causality. */
   readonly known?: readonly [converged: number, causal: number]
-  /** In how many schedules it must be found. */
+  /** The maximum number of schedules for finding it. */
   readonly within: number
   readonly options: SyncScenarioOptions
 }
 
 const end = (state: SyncState<AnyCrdt>): number => state.outbox.entries.dropped + state.outbox.entries.length + 1
 
-/** The state with a change of what is known of each peer. */
+/** Alters the record of each peer. */
 function withPeers(
   state: SyncState<AnyCrdt>,
   change: (peer: SyncState<AnyCrdt>['peers'] extends ReadonlyMap<string, infer P> ? P : never, name: string) => unknown,
@@ -221,7 +220,7 @@ export const syncMutants: readonly SyncMutant[] = [
     'nothing is sent back, also not to another life',
     'What came from a peer counts as known to it for ever, though it may have lost it.',
     {
-      // Between two nodes: what came from the other is taken to be known to it.
+      // With two nodes, assume that the peer still has everything that it once sent.
       state: after => {
         const { entries } = after.outbox
         const known = (entry: OutboxEntry<AnyCrdt>) =>

@@ -1,4 +1,4 @@
-// Ways to make a machine wrong: what it hears, what it says, and what it remembers may be changed on the way.
+// Hooks that inject bugs into a sync machine, by altering its messages, events or state.
 
 import type { AnyCrdt, SyncEffect, SyncEvent, SyncMachine, SyncMessage, SyncView } from 'meldkit'
 import type { SyncState } from '../../../src/node/sync/sync-state'
@@ -10,23 +10,23 @@ type Heard = Extract<SyncEvent<AnyCrdt>, { kind: 'message' }>
 type Of<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>
 
 export interface Tampering {
-  /** What is heard instead, if anything. */
+  /** Replaces or drops an incoming message. */
   readonly hear?: (state: SyncState<AnyCrdt>, message: SyncMessage, from: string) => SyncMessage | undefined
-  /** What happens instead. */
+  /** Replaces an event. */
   readonly event?: (state: SyncState<AnyCrdt>, event: SyncEvent<AnyCrdt>) => SyncEvent<AnyCrdt>
-  /** What happens besides, after each event. */
+  /** Adds events after each event. */
   readonly besides?: (
     state: SyncState<AnyCrdt>,
     event: SyncEvent<AnyCrdt>,
     effects: readonly SyncEffect<AnyCrdt>[],
   ) => readonly SyncEvent<AnyCrdt>[]
-  /** What is remembered instead. */
+  /** Replaces the state after a step. */
   readonly state?: (
     after: SyncState<AnyCrdt>,
     event: SyncEvent<AnyCrdt>,
     before: SyncState<AnyCrdt>,
   ) => SyncState<AnyCrdt>
-  /** What is sent instead. */
+  /** Replaces an outgoing message. */
   readonly say?: (
     message: SyncMessage,
     state: SyncState<AnyCrdt>,
@@ -34,7 +34,7 @@ export interface Tampering {
     to: string,
     effects: readonly SyncEffect<AnyCrdt>[],
   ) => SyncMessage | undefined
-  /** What is sent as well. */
+  /** Adds outgoing messages. */
   readonly more?: (event: SyncEvent<AnyCrdt>, before: SyncState<AnyCrdt>, after: SyncState<AnyCrdt>) => readonly Send[]
 }
 
@@ -82,7 +82,7 @@ function changed(
   return message && ({ ...given, message } satisfies Heard)
 }
 
-/** A change to what one kind of message says when it is heard. */
+/** Alters incoming messages of one kind. */
 export function hearing<Kind extends SyncMessage['kind']>(
   kind: Kind,
   change: (message: Of<Kind>, state: SyncState<AnyCrdt>, from: string) => SyncMessage | undefined,
@@ -92,7 +92,7 @@ export function hearing<Kind extends SyncMessage['kind']>(
   }
 }
 
-/** A change to what one kind of message says when it is sent. */
+/** Alters outgoing messages of one kind. */
 export function saying<Kind extends SyncMessage['kind']>(
   kind: Kind,
   change: (

@@ -1,5 +1,4 @@
-// Machines of one class of data, with a network that a test holds in its hands: messages wait until they are let
-// through.
+// Sync machines on a scripted network, whose messages wait until the test delivers them.
 
 import {
   type AnyCrdt,
@@ -80,13 +79,13 @@ export function network<T extends AnyCrdt>(
     return step(name, { kind: 'start', replica: held, members, epoch })
   }
 
-  /** Lets all messages through, in order, until there are none; `isLost`: which do not arrive. */
+  /** Delivers messages in order until none is left, dropping those that match `isLost`. */
   const run = (isLost: (letter: Letter) => boolean = () => false) => {
     for (let letter = letters.shift(); letter !== undefined; letter = letters.shift())
       if (!isLost(letter)) deliver(letter)
   }
 
-  /** Lets time pass for timers, with all messages on their way. */
+  /** Advances time and fires timers, without delivering messages. */
   const advance = (ms: number) => {
     nowMs += ms
     for (const [name, { timers }] of nodes)

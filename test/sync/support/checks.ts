@@ -1,5 +1,4 @@
-// What must hold in a cluster: equal dots are equal bytes, causes before effects, and nobody is believed to have saved
-// what it did not.
+// The invariants of a cluster: equal changes give equal bytes, causes precede effects, and reported saves are real.
 
 import {
   type AnyCrdt,
@@ -27,7 +26,7 @@ interface Known {
   readonly looked: Map<string, unknown>
 }
 
-/** A check of every step, for a whole run each. */
+/** Returns a per-step check of causal order. It keeps state for each run. */
 export function causesFirst<T extends AnyCrdt>(): (cluster: Nodes<T>, stepped: string) => string | undefined {
   const runs = new WeakMap<object, Known>()
   return (cluster, stepped) => {
@@ -54,7 +53,7 @@ export function causesFirst<T extends AnyCrdt>(): (cluster: Nodes<T>, stepped: s
   }
 }
 
-/** A check of every step: what is known of others' disks is on them, where disks keep what they promised. */
+/** Checks that the changes believed to be on a peer's disk are there. Valid only if disks lose nothing. */
 export function savedIsSaved<T extends AnyCrdt>(
   stable: (state: NodeState<T>) => ReturnType<typeof stableVector> = stableOf,
 ): (cluster: Nodes<T>, stepped: string) => string | undefined {
@@ -76,12 +75,12 @@ export function savedIsSaved<T extends AnyCrdt>(
   }
 }
 
-/** What a node takes for stable. */
+/** Returns the changes that a node considers saved by all members. */
 export function stableOf<T extends AnyCrdt>({ sync, members, epoch }: NodeState<T>): ReturnType<typeof stableVector> {
   return stableVector(sync.matrix, { epoch, members: members as readonly ReplicaId[] })
 }
 
-/** What is lacking when the faults have stopped. */
+/** Returns the problem that remains after the faults have stopped, if any. */
 export function settled<T extends AnyCrdt>(
   type: T,
   { keeps }: { readonly keeps: boolean },
@@ -110,7 +109,7 @@ function lost<T extends AnyCrdt>(cluster: Nodes<T>, history: History): string | 
   return undefined
 }
 
-/** In the end all is stable, and everybody knows. */
+/** Checks that every node finally considers all changes stable. */
 function unstable<T extends AnyCrdt>(cluster: Nodes<T>): string | undefined {
   for (const [name, state] of cluster)
     if (!contextLeq(state.sync.replica.seen, contextOf(stableOf(state))))

@@ -1,5 +1,5 @@
-// Nodes that persist what their machine joins, as they run in the simulator: a fresh writer each start, and an answer
-// when the disk has it.
+// Simulated nodes around a sync machine. They persist merged deltas, use a new writer id with each start, and answer
+// once a change is saved.
 
 import {
   type AnyCrdt,
@@ -59,7 +59,7 @@ export interface NodeState<T extends AnyCrdt> {
 
 export interface ClusterOptions<T extends AnyCrdt, Op> extends SyncOptions<T> {
   readonly apply: (edit: Edit<T>, op: Op) => unknown
-  /** Makes a machine other than the right one. */
+  /** Wraps the machine, to inject a bug. */
   readonly tamper?: (machine: SyncMachine<T, SyncView<T>>) => SyncMachine<T, SyncView<T>>
 }
 

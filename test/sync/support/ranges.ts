@@ -1,4 +1,4 @@
-// Two versions that find out where they differ, with every message in the hands of a test.
+// Runs a range comparison between two versions, without a network.
 
 import type { AnyCrdt, Delta } from 'meldkit'
 import { encodeHead } from '../../../src/node/sync/fragments/fragment'
@@ -13,7 +13,7 @@ import {
 } from '../../../src/node/sync/ranges/range-asker'
 
 export interface Found<T extends AnyCrdt> {
-  /** The other version, as far as it came to that. */
+  /** The reconstructed version, if the comparison succeeded. */
   readonly theirs: Delta<T> | undefined
   readonly asker: RangeAsker<T>
   readonly rounds: number
@@ -30,7 +30,7 @@ export interface RangeSteps {
 
 export const rightSteps: RangeSteps = { answer: answerRanges, take: withAnswer, found: reconciled }
 
-/** Lets `own` find out what `other` holds. `other` may be of a program with another schema. */
+/** Reconstructs `other` from `own`. `other` may have another schema. */
 export function findOut<T extends AnyCrdt>(
   type: T,
   own: Delta<T>,

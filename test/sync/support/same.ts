@@ -1,5 +1,4 @@
-// Whether two versions are the same to the last byte. `equal` compares what was seen, from which the rest should
-// follow.
+// Returns true if two versions have the same bytes. `equal` compares only their causal contexts.
 
 import { type AnyCrdt, type Delta, encode } from 'meldkit'
 

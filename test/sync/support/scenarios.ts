@@ -1,4 +1,4 @@
-// The scenarios of synchronization: causal and on arrival, with all faults, or with disks that keep what they promised.
+// The sync scenarios: both delivery orders, with all faults or with reliable disks.
 
 import { addWinsSet, randomInt, randomPick, type SyncOptions } from 'meldkit'
 import { allFaults, type FaultKind, type Scenario } from 'meldkit/simulate'
@@ -11,14 +11,14 @@ export type Op = { readonly add: string } | { readonly remove: string }
 type State = NodeState<typeof Tags>
 
 const edits: readonly Op[] = [{ add: 'a' }, { add: 'b' }, { remove: 'a' }, { add: 'c' }]
-/** Faults after which what was acknowledged may be gone. */
+/** The faults that may lose acknowledged changes. */
 const losing: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'leave', 'replace']
 const honest = allFaults.filter(kind => !losing.includes(kind))
 
 export interface SyncScenarioOptions
   extends Partial<Pick<ClusterOptions<typeof Tags, Op>, 'tamper'>>,
     Partial<SyncOptions<typeof Tags>> {
-  /** `all` faults, or those only after which disks still hold what they promised. */
+  /** `honest` excludes the faults that lose saved data. */
   readonly faults?: 'all' | 'honest' | readonly FaultKind[]
   readonly operations?: number
   readonly nodes?: number
