@@ -26,20 +26,25 @@ export function pagesOf(run: Run): Readonly<Record<string, string>> {
 }
 
 const traces =
-  'Text jobs replay [editing traces](https://github.com/josephg/editing-traces) by Joseph Gentle (CC BY 4.0). Martin Kleppmann recorded automerge-paper.'
+  'Text jobs replay [editing traces](https://github.com/josephg/editing-traces) by Joseph Gentle (CC BY 4.0). ' +
+  'Martin Kleppmann recorded automerge-paper.'
 
 function jobsPage(title: string, about: string, own: readonly Job[], run: Run): string {
   const wasm = peers.filter(peer => peer.wasm).map(({ title }) => title)
   return paragraphs(
     `# ${title}`,
     runLine({ ...run, part: '' }),
-    `Each library runs each job in its own process, through an adapter that follows normal usage. A figure is the median of 5 to 15 samples after one warm-up, with garbage collection before each. Setup and result checks are not timed. See also the [method](../benchmarks.md#method).
+    `Each library runs each job in its own process, through an adapter that follows normal usage. \
+A figure is the median of 5 to 15 samples after one warm-up, with garbage collection before each. \
+Setup and result checks are not timed. See also the [method](../benchmarks.md#method).
 
 - **Bold**: a CRDT library beats Meldkit's best type.
 - *Italic*: not a CRDT, shown for scale.
-- †, ‡: as few as three samples (a run took over 0.5 s with setup), or one (over 2.5 s). A first run of over 1 s counts as a sample.
+- †, ‡: as few as three samples (a run took over 0.5 s with setup), or one (over 2.5 s). \
+A first run of over 1 s counts as a sample.
 - ✗: failed the [convergence check](convergence.md).
-- Scaled: extrapolated linearly from fewer steps, which flatters a library that slows down as the document grows. Text jobs are cut when trials predict over 10 s.`,
+- Scaled: extrapolated linearly from fewer steps, which flatters a library that slows down as the document grows. \
+Text jobs are cut when trials predict over 10 s.`,
     `The WASM libraries (${wasm.join(', ')}) keep data outside the JavaScript heap, so reads cost extra.`,
     about,
     '## Where other libraries are better',
@@ -53,9 +58,12 @@ const convergencePage = (run: Run): string => `# Convergence of the measured lib
 
 ${runLine({ ...run, part: '' })}
 
-Three replicas make random edits to three keys or a text. Updates arrive late, early and twice, in causal order where required. Replicas are also merged, saved and reloaded. After a full exchange in every order, all must be equal. No data may be lost, counted twice or reordered, and redelivery must change nothing.
+Three replicas make random edits to three keys or a text. Updates arrive late, early and twice, in causal order where \
+required. Replicas are also merged, saved and reloaded. After a full exchange in every order, all must be equal. \
+No data may be lost, counted twice or reordered, and redelivery must change nothing.
 
-For “text”, replicas receive every update, as in the [jobs](texts.md). In the other columns they exchange what they lack. A failure applies to this usage, version and adapter only.
+For “text”, replicas receive every update, as in the [jobs](texts.md). \
+In the other columns they exchange what they lack. A failure applies to this usage, version and adapter only.
 
 ${lawTable(run.laws)}`
 

@@ -213,6 +213,7 @@ for (const { name, extraPerThousand } of hedgings) {
   const ask = extraPerThousand === 0 ? alone : hedged
   const { p999, extras } = workload({ latencies: usual, count: 40_000, policy, ask, seed: 1 })
   console.log(
-    `  99.9th percentile ${(p999 / 1000).toFixed(1).padStart(6)} ms, ${((extras / 40_000) * 100).toFixed(2)} % more asks: ${name}`,
+    `  99.9th percentile ${(p999 / 1000).toFixed(1).padStart(6)} ms, ${((extras / 40_000) * 100).toFixed(2)} % ` +
+      `more asks: ${name}`,
   )
 }

@@ -44,7 +44,8 @@ function schedules(name: string, scenario: AnyScenario, count: number, goal?: nu
   const rate = Math.round(count / seconds)
   const met = goal === undefined ? '' : ` (goal ${goal}${rate >= goal ? '' : ', missed'})`
   console.log(
-    `  ${String(rate).padStart(7)} schedules/s${met}, ${Math.round(messages / count)} messages and ${Math.round(steps / count)} steps each: ${name}`,
+    `  ${String(rate).padStart(7)} schedules/s${met}, ${Math.round(messages / count)} messages and ` +
+      `${Math.round(steps / count)} steps each: ${name}`,
   )
 }
 

@@ -40,7 +40,8 @@ const unknown = positionals.find(name => name !== 'laws' && !jobs.some(job => is
 if (unknown !== undefined) {
   const names = [...new Set(jobs.flatMap(({ name, group }) => [group ?? name, name]))]
   throw new Error(
-    `No benchmark is called ${unknown}. There are: laws, ${names.join(', ')}, summary, store, load, rooms, growth, engines, tickets, views, all.`,
+    `No benchmark is called ${unknown}. There are: laws, ${names.join(', ')}, summary, store, load, rooms, ` +
+      'growth, engines, tickets, views, all.',
   )
 }
 

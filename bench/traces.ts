@@ -48,7 +48,11 @@ export function traceWarning(): string | undefined {
   const all = [...sequential.map(name => `sequential/${name}`), 'concurrent/friendsforever']
   const absent = all.filter(name => !existsSync(pathOf(name)))
   if (absent.length === 0) return
-  return `Not found in ${folder}: ${absent.join(', ')}. Instead of automerge-paper, ${madeUp.toLocaleString('en')} made up edits are replayed; what needs the others is skipped. MELDKIT_TRACES names another folder, see bench/README.md.`
+  return (
+    `Not found in ${folder}: ${absent.join(', ')}. Instead of automerge-paper, ${madeUp.toLocaleString('en')} made ` +
+    'up edits are replayed; what needs the others is skipped. MELDKIT_TRACES names another folder, see ' +
+    'bench/README.md.'
+  )
 }
 
 /** Returns the first `scale` share of a trace, or undefined if it is absent and has no substitute. */

@@ -25,7 +25,10 @@ const titles: Readonly<Record<string, string>> = { etcd: 'etcd', nats: 'JetStrea
 export function enginesPage({ swapped, edits, times, scaling, minutes }: Measured): string {
   const rows = [...swapped].map(([system, { bare = 0, engine = 0, store = 0 }]) => {
     const ratio = engine / bare
-    return `| ${titles[system]} | ${figure(bare)} | ${figure(engine)} | ${ratio <= swapGoal ? 'met' : 'missed'} | ${figure(store)} |`
+    return (
+      `| ${titles[system]} | ${figure(bare)} | ${figure(engine)} | ${ratio <= swapGoal ? 'met' : 'missed'} | ` +
+      `${figure(store)} |`
+    )
   })
   const micros = (ms: number) => figure(1000 * ms)
   const { fit, simulated, measured } = scaling
@@ -37,17 +40,25 @@ ${runLine({ part: 'engines', minutes })}
 
 ## Compare-and-set
 
-Median times of sequential 100-byte writes from a known revision. The bare client, the engine and a store alternate in one run. Servers are local and in memory (\`npm run servers\`), which maximizes Meldkit's share. Goal: engine ≤${swapGoal}× client.
+Median times of sequential 100-byte writes from a known revision. The bare client, the engine and a store alternate \
+in one run. Servers are local and in memory (\`npm run servers\`), which maximizes Meldkit's share. \
+Goal: engine ≤${swapGoal}× client.
 
 | | client, ms | engine, ms | goal | store update, ms |
 |---|---:|---:|---|---:|
 ${rows.join('\n')}
 
-JetStream’s own compare-and-set [can let several writers win](../engines/nats.md). If another write reached the stream in between, the engine checks which came first. With that second round trip it takes ${figure(swapped.get('nats')?.among)} ms.
+JetStream’s own compare-and-set [can let several writers win](../engines/nats.md). \
+If another write reached the stream in between, the engine checks which came first. \
+With that second round trip it takes ${figure(swapped.get('nats')?.among)} ms.
 ${edits.size === 0 ? '' : editsText(edits)}
 ## Eventual writes with more replicas
 
-Each replica has its own core, writes continuously and applies all other writes. The simulation uses measured CPU times: ${micros(times.write)} µs per write, ${micros(message)} µs per message and ${micros(times.entry)} µs per write in a message (both ends together). \`fitScalability\` fits the universal scalability law: contention ${figure(alpha)}, coherency ${figure(beta)}${Number.isFinite(fit.peak) ? `, peak at ${Math.round(fit.peak)} replicas` : ''}.
+Each replica has its own core, writes continuously and applies all other writes. \
+The simulation uses measured CPU times: ${micros(times.write)} µs per write, ${micros(message)} µs per message and \
+${micros(times.entry)} µs per write in a message (both ends together). \
+\`fitScalability\` fits the universal scalability law: contention ${figure(alpha)}, coherency \
+${figure(beta)}${Number.isFinite(fit.peak) ? `, peak at ${Math.round(fit.peak)} replicas` : ''}.
 Measured values are from real stores, one thread per core.
 
 ${markdown(
@@ -70,7 +81,8 @@ function editsText(edits: ReadonlyMap<What, Edits>): string {
   return `
 ## Edits through a JetStream stream
 
-Edits per second acknowledged by three servers, as medians of five alternating runs. A store batches edits. The bare client sends one message each, with 256 in flight. Goal: store ≥${editsGoal}× client.
+Edits per second acknowledged by three servers, as medians of five alternating runs. A store batches edits. \
+The bare client sends one message each, with 256 in flight. Goal: store ≥${editsGoal}× client.
 
 | | client | store | goal |
 |---|---:|---:|---|

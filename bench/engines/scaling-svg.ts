@@ -25,12 +25,14 @@ export function scalingSvg({ simulated, measured, fit }: Scaling): string {
     .map((n, at) => `${at === 0 ? 'M' : 'L'}${xOf(n)} ${yOf(throughputOf(fit.model, n))}`)
     .join('')
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="Total eventual writes per second by number of replicas">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" ` +
+      'role="img" aria-label="Total eventual writes per second by number of replicas">',
     `<style>${style}</style>`,
     `<rect class="paper" width="${width}" height="${height}"/>`,
     ...rules.map(
       rule =>
-        `<path class="rule" d="M${left} ${yOf(rule)}H${width - right}"/><text x="${left - 8}" y="${yOf(rule) + 4}" text-anchor="end">${rule.toLocaleString('en')}</text>`,
+        `<path class="rule" d="M${left} ${yOf(rule)}H${width - right}"/>` +
+        `<text x="${left - 8}" y="${yOf(rule) + 4}" text-anchor="end">${rule.toLocaleString('en')}</text>`,
     ),
     ...simulated.map(({ n }) => `<text x="${xOf(n)}" y="${height - bottom + 18}" text-anchor="middle">${n}</text>`),
     `<text x="${(left + width - right) / 2}" y="${height - 10}" text-anchor="middle">replicas</text>`,

@@ -79,7 +79,8 @@ function unmade(measured: Measured, limitMs: number): readonly string[] {
   return names.length === 0
     ? []
     : [
-        `Skipped because generating the data, or that of a smaller job, took over ${limitMs / 1000} s: ${names.join(', ')}.`,
+        `Skipped because generating the data, or that of a smaller job, took over ${limitMs / 1000} s: ` +
+          `${names.join(', ')}.`,
       ]
 }
 
@@ -133,17 +134,23 @@ export function growthPage({ tables, ...run }: GrowthPage): string {
 
 ${runLine({ ...run, part: 'growth' })}
 
-A page view is a new client that connects, increments a counter and closes. “With text”, it also appends a character to a shared text.
+A page view is a new client that connects, increments a counter and closes. \
+“With text”, it also appends a character to a shared text.
 
-Real clients would take hours, so each library's core generated the data. Meldkit's visitors came in concurrent groups of 500, sequential within a group; Yjs's were all sequential. With 400 real clients (\`--real\`, December 2026), Meldkit's traffic and heaps matched within 12%, but disk use was five times higher.
+Real clients would take hours, so each library's core generated the data. \
+Meldkit's visitors came in concurrent groups of 500, sequential within a group; Yjs's were all sequential. \
+With 400 real clients (\`--real\`, December 2026), Meldkit's traffic and heaps matched within 12%, but disk use was \
+five times higher.
 
 Meldkit's server then restarted from disk. Times are medians of three new processes, or fewer above 5 s.
 
 - **Server start**: from loaded modules until the server has the counter and listens.
 - **First sync**: until an empty client has everything. “Warm” is three more clients in the last process.
-- **Increment**: server traffic with two clients, for each client's first increment and three more. Traffic counts until 1.2 s after delivery, as for first sync.
+- **Increment**: server traffic with two clients, for each client's first increment and three more. \
+Traffic counts until 1.2 s after delivery, as for first sync.
 - **Change**: connected increments with a listener for 1 s, half of it warm-up; the lower of CPU and elapsed time.
-- **Idle**: ten clients for 30 s, in the busier direction. All sizes and libraries wait at the same time, after the timed jobs.
+- **Idle**: ten clients for 30 s, in the busier direction. All sizes and libraries wait at the same time, after the \
+timed jobs.
 
 Every writer [stays in the history](../limits.md#what-grows), and adds to a first sync.
 

@@ -29,7 +29,8 @@ export const singles: Job = {
   name: 'singles',
   title: '100,000 single map writes',
   about:
-    'The same entries, one transaction each. Only Meldkit and Immutable.js produce an immutable version each time. Bytes are the final document size.',
+    'The same entries, one transaction each. Only Meldkit and Immutable.js produce an immutable version each ' +
+    'time. Bytes are the final document size.',
   shape: 'map',
   columns: [
     { id: 'ms', title: '', unit: 'ms' },

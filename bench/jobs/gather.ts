@@ -17,7 +17,8 @@ export const adds: Job = {
   name: 'adds',
   title: 'Merging 1,000 set additions',
   about:
-    'One replica merges one addition from each of 1,000 replicas. Libraries without sets use a map to `true`. In-process, Meldkit, json-joy, TinyBase and crdts merge values directly. Encoding is not timed.',
+    'One replica merges one addition from each of 1,000 replicas. Libraries without sets use a map to `true`. ' +
+    'In-process, Meldkit, json-joy, TinyBase and crdts merge values directly. Encoding is not timed.',
   shape: 'set',
   columns,
   goals: [ratio('ms', 'yjs', 0.15, '≤0.15× Yjs'), ...rivals],

@@ -18,7 +18,8 @@ export const listSnapshots: Job = {
   group: 'text',
   title: 'List snapshots',
   about:
-    'Like `snapshots`, but each step writes one number in a list of 10,000 objects. The text and map convergence checks apply.',
+    'Like `snapshots`, but each step writes one number in a list of 10,000 objects. ' +
+    'The text and map convergence checks apply.',
   shape: 'list',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [atMost('us', 8, '≤8 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],

@@ -11,7 +11,10 @@ export const merge: Job = {
   name: 'merge',
   title: 'Merging map replicas',
   about:
-    'Two new, synced replicas in one process hold 100,000 entries. One overwrites 1, then 10, then 1,000, one transaction each. The other merges it after each stage. Meldkit, json-joy, Automerge, TinyBase and the non-CRDTs merge values; the rest encode and apply a delta. A “decoded” replica shares no structure with the source.',
+    'Two new, synced replicas in one process hold 100,000 entries. One overwrites 1, then 10, then 1,000, one ' +
+    'transaction each. The other merges it after each stage. Meldkit, json-joy, Automerge, TinyBase and the ' +
+    'non-CRDTs merge values; the rest encode and apply a delta. A “decoded” replica shares no structure ' +
+    'with the source.',
   shape: 'map',
   columns: differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' })),
   goals: [
@@ -30,7 +33,9 @@ export const delta: Job = {
   name: 'delta',
   title: 'Sending map deltas',
   about:
-    'Like `merge`, but the delta is computed, encoded, decoded and merged. Meldkit uses `diff`, or `changesSince` if “decoded”. Bytes are counted with new replicas for each stage. They include a request that grows with the document (TinyBase’s hashes).',
+    'Like `merge`, but the delta is computed, encoded, decoded and merged. ' +
+    'Meldkit uses `diff`, or `changesSince` if “decoded”. Bytes are counted with new replicas for each stage. ' +
+    'They include a request that grows with the document (TinyBase’s hashes).',
   shape: 'map',
   columns: [
     ...differences.map(d => ({ id: `ms${d}`, title: many(d), unit: 'ms' as const })),

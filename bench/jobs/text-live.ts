@@ -15,7 +15,9 @@ export const textLive: Job = {
   name: 'text-live',
   title: 'Recorded collaboration',
   about:
-    'Replays friendsforever: two writers, 26,078 edits, 2,258 merges. Each replica applies the updates that its writer had seen, edits, and encodes the update. Finally both catch up. Then a new replica applies all updates one by one.',
+    'Replays friendsforever: two writers, 26,078 edits, 2,258 merges. Each replica applies the updates that its ' +
+    'writer had seen, edits, and encodes the update. Finally both catch up. ' +
+    'Then a new replica applies all updates one by one.',
   columns: [
     { id: 'live', title: 'live', unit: 'ms' },
     { id: 'fresh', title: 'new replica', unit: 'ms' },

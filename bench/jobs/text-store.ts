@@ -10,7 +10,9 @@ export const textOpen: Job = {
   name: 'text-open',
   title: 'Storing and opening text',
   about:
-    'Stores automerge-paper in each library’s densest format. A new replica decodes and reads it, then edits once. Only the histories of diamond-types, Loro and Automerge include deleted text. Meldkit opens the form without history, comparable to json-joy and Yjs.',
+    'Stores automerge-paper in each library’s densest format. A new replica decodes and reads it, then edits ' +
+    'once. Only the histories of diamond-types, Loro and Automerge include deleted text. ' +
+    'Meldkit opens the form without history, comparable to json-joy and Yjs.',
   columns: [
     { id: 'bytes', title: 'with history', unit: 'bytes' },
     { id: 'short', title: 'without', unit: 'bytes' },
@@ -75,7 +77,9 @@ export const textHeap: Job = {
   ...textJob,
   name: 'text-heap',
   title: 'Text memory',
-  about: `Growth of the JavaScript heap and WASM memory after replaying automerge-paper. For “per version”, every ${every}th version is kept.`,
+  about:
+    'Growth of the JavaScript heap and WASM memory after replaying automerge-paper. ' +
+    `For “per version”, every ${every}th version is kept.`,
   columns: [
     { id: 'mb', title: 'text', unit: 'MB' },
     { id: 'kb', title: 'per version', unit: 'KB' },

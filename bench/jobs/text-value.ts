@@ -11,7 +11,9 @@ export const textValue: Job = {
   ...textJob,
   name: 'text-value',
   title: 'Reading a text after each keystroke',
-  about: `Each step types into the 105 KB of automerge-paper, gets the whole string and reads the new character. That read makes V8 flatten a concatenated string. The cursor jumps every ${run} keystrokes.`,
+  about:
+    'Each step types into the 105 KB of automerge-paper, gets the whole string and reads the new character. ' +
+    `That read makes V8 flatten a concatenated string. The cursor jumps every ${run} keystrokes.`,
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [],
   run({ text }, plan) {

@@ -49,7 +49,9 @@ export const textTwoWriters: Job = {
   name: 'text-two-writers',
   title: 'Two concurrent writers',
   about:
-    'Starting from 100 shared characters, each writer types 6,000 more offline, one transaction each. Timed: each merges the other’s updates one by one. “×4” has four times the edits, and is skipped if the base case took over 1 s (5 s with all samples and typing).',
+    'Starting from 100 shared characters, each writer types 6,000 more offline, one transaction each. ' +
+    'Timed: each merges the other’s updates one by one. “×4” has four times the edits, and is skipped if the base ' +
+    'case took over 1 s (5 s with all samples and typing).',
   columns,
   goals,
   run: ({ text }, plan) => text && atPlaces(text, 2, scaled(plan, edits)),

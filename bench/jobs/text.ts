@@ -18,7 +18,12 @@ export const textEdits: Job = {
   ...textJob,
   name: 'text-edits',
   title: 'Text edits',
-  about: `One transaction per edit: ${sizes['automerge-paper']} single characters in automerge-paper, ${sizes.rustcode} edits in rustcode and ${sizes['seph-blog1']} in seph-blog1 (both with cut and paste). Only Meldkit and articulated produce an immutable version each time. “Sequence” is the internal layer below \`text\`. Collabs stops before the large pastes of rustcode, which take it minutes.`,
+  about:
+    `One transaction per edit: ${sizes['automerge-paper']} single characters in automerge-paper, ${sizes.rustcode} ` +
+    `edits in rustcode and ${sizes['seph-blog1']} in seph-blog1 (both with cut and paste). ` +
+    'Only Meldkit and articulated produce an immutable version each time. ' +
+    `“Sequence” is the internal layer below \`text\`. Collabs stops before the large pastes of rustcode, which ` +
+    'take it minutes.',
   columns: sequential.map(name => ({ id: name, title: name, unit: 'ms' })),
   goals: [
     only('meldkit-text', ratio('automerge-paper', 'json-joy', 1.2, 'automerge-paper ≤1.2× json-joy')),

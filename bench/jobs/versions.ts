@@ -9,7 +9,8 @@ export const snapshots: Job = {
   name: 'snapshots',
   title: 'Map snapshots',
   about:
-    'Each of 10,000 steps changes one of 10,000 entries, takes an immutable snapshot and reads one entry. Libraries without snapshots export plain JSON.',
+    'Each of 10,000 steps changes one of 10,000 entries, takes an immutable snapshot and reads one entry. ' +
+    'Libraries without snapshots export plain JSON.',
   shape: 'map',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [atMost('us', 6, '≤6 µs'), ratioToBest('us', otherCrdts, 0.01, '100× faster than every other CRDT')],
@@ -31,7 +32,8 @@ export const immer: Job = {
   name: 'immer',
   title: 'Drafts compared with Immer',
   about:
-    'Each step assigns one of 10,000 entries in a draft and produces an immutable version. Meldkit also computes the delta.',
+    'Each step assigns one of 10,000 entries in a draft and produces an immutable version. ' +
+    'Meldkit also computes the delta.',
   shape: 'map',
   columns: [{ id: 'us', title: 'per step', unit: 'µs' }],
   goals: [ratioToBest('us', ['immer', 'immer-map'], 2, '≤2× the faster Immer')],

@@ -28,7 +28,8 @@ export const loadPeers: readonly LoadPeer[] = [
     title: 'broadcast',
     packages: ['ws'],
     about:
-      'The baseline: twenty lines on `ws` that forward each keystroke. There is no document, catch-up or consistent order.',
+      'The baseline: twenty lines on `ws` that forward each keystroke. ' +
+      'There is no document, catch-up or consistent order.',
     isBare: true,
     load: () => import('./broadcast'),
   },

@@ -38,7 +38,11 @@ const of = (id: string) => (figures: Figures) => figures[id]
 const typing: Table = {
   title: 'One document with many clients',
   about:
-    'One client types 10 keystrokes per second, then ten clients do. Latency runs from a keystroke’s scheduled time to ten observers, spread evenly over the connection order. Observers and typists share a process; the remaining clients share another, which competes with the server for CPU. Server time and bytes are per keystroke, counted until 1.2 s after delivery. One second of warm-up comes first. Goals apply to 1,000 clients.',
+    'One client types 10 keystrokes per second, then ten clients do. Latency runs from a keystroke’s scheduled ' +
+    'time to ten observers, spread evenly over the connection order. Observers and typists share a process; the ' +
+    'remaining clients share another, which competes with the server for CPU. ' +
+    'Server time and bytes are per keystroke, counted until 1.2 s after delivery. ' +
+    'One second of warm-up comes first. Goals apply to 1,000 clients.',
   columns: [
     { title: 'p50, ms', of: of('p50') },
     { title: 'p99, ms', of: of('p99') },
@@ -53,7 +57,8 @@ const typing: Table = {
 const joining: Table = {
   title: 'Clients that join within two seconds',
   about:
-    '1,000 empty clients load a 100 KB text, or 250 load a map of 10,000 entries. The clients share one process, which can be the bottleneck.',
+    '1,000 empty clients load a 100 KB text, or 250 load a map of 10,000 entries. ' +
+    'The clients share one process, which can be the bottleneck.',
   columns: [
     { title: 'ms', of: of('ms') },
     { title: 'server ms/client', of: of('cpu') },
@@ -65,7 +70,9 @@ const joining: Table = {
 const idle: Table = {
   title: 'Idle clients',
   about:
-    '1,000 clients share one document, or 5,000 have one each. For 30 s they exchange only heartbeats. The three servers idle at the same time, and each counts its own CPU time. The server’s heap includes documents and connections.',
+    '1,000 clients share one document, or 5,000 have one each. For 30 s they exchange only heartbeats. ' +
+    'The three servers idle at the same time, and each counts its own CPU time. ' +
+    'The server’s heap includes documents and connections.',
   columns: [
     { title: 'heap KB/client', of: of('heap') },
     { title: '% of a core', of: of('cpu') },

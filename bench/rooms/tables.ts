@@ -35,9 +35,13 @@ export function roomsPage({ tables, rounds, ...run }: StorePage): string {
 
 ${runLine({ ...run, part: 'rooms' })}
 
-Each document has one client and one map entry. The server loads it on demand, saves it in memory, and unloads it when the client leaves. Clients share one process and connect 50 at a time. A document is open when its client has the entry.
+Each document has one client and one map entry. The server loads it on demand, saves it in memory, and unloads it \
+when the client leaves. Clients share one process and connect 50 at a time. \
+A document is open when its client has the entry.
 
-The server's heap includes connections and saved bytes. Figures for 1,000 documents are medians of ${rounds} runs, and the larger sizes ran once. Each run reopens one document 31 times. In one more run per size, the three servers idle for the same 30 s, and each counts its own CPU time.
+The server's heap includes connections and saved bytes. Figures for 1,000 documents are medians of ${rounds} runs, \
+and the larger sizes ran once. Each run reopens one document 31 times. \
+In one more run per size, the three servers idle for the same 30 s, and each counts its own CPU time.
 
 ${tables.join('\n\n')}`
 }

@@ -52,10 +52,14 @@ interface Frame {
   readonly style: string
 }
 
+const curveStyle = (colour: string, i: number): string =>
+  `.curve${i} path { stroke: ${colour}; } .curve${i} .mark { fill: ${colour}; stroke: var(--paper); }`
+
 /** A picture with its own background, in light and dark. */
 export const svgOf = ({ label, width, height, style }: Frame, elements: readonly string[]): string =>
   [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${label}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" ` +
+      `role="img" aria-label="${label}">`,
     `<style>${baseStyle}${style}</style>`,
     `<rect class="paper" width="${width}" height="${height}"/>`,
     ...elements,
@@ -70,11 +74,14 @@ function drawn({ x, y, curves }: Panel, from: number, wide: number): string[] {
   return [
     ...x.ticks.map(
       tick =>
-        `<path class="rule" d="M${xOf(tick)} ${top}V${height - bottom}"/><text x="${xOf(tick)}" y="${height - bottom + 18}" text-anchor="middle">${tick.toLocaleString('en')}</text>`,
+        `<path class="rule" d="M${xOf(tick)} ${top}V${height - bottom}"/>` +
+        `<text x="${xOf(tick)}" y="${height - bottom + 18}" ` +
+        `text-anchor="middle">${tick.toLocaleString('en')}</text>`,
     ),
     ...y.ticks.map(
       tick =>
-        `<path class="rule" d="M${from} ${yOf(tick)}H${from + wide}"/><text x="${from - 8}" y="${yOf(tick) + 4}" text-anchor="end">${tick.toLocaleString('en')}</text>`,
+        `<path class="rule" d="M${from} ${yOf(tick)}H${from + wide}"/>` +
+        `<text x="${from - 8}" y="${yOf(tick) + 4}" text-anchor="end">${tick.toLocaleString('en')}</text>`,
     ),
     `<text x="${from + wide / 2}" y="${height - 10}" text-anchor="middle">${x.title}</text>`,
     `<text x="${from}" y="${top - 10}">${y.title}</text>`,
@@ -91,7 +98,8 @@ function legend(title: string, i: number, x: number, [bold, thin]: Chart['lines'
   return [
     `<g class="curve${i}">`,
     `${mark(i, x + 8, y - 4)}<text class="name" x="${x + 22}" y="${y}">${title}</text>`,
-    `<path class="bold" d="M${x} ${y + 14}h16"/><text x="${x + 22}" y="${y + 18}">${bold}</text><path class="thin" d="M${x + 54} ${y + 14}h16"/><text x="${x + 76}" y="${y + 18}">${thin}</text>`,
+    `<path class="bold" d="M${x} ${y + 14}h16"/><text x="${x + 22}" y="${y + 18}">${bold}</text>` +
+      `<path class="thin" d="M${x + 54} ${y + 14}h16"/><text x="${x + 76}" y="${y + 18}">${thin}</text>`,
     '</g>',
   ]
 }
@@ -120,5 +128,5 @@ text { font: 12px ui-sans-serif, system-ui, sans-serif; fill: var(--soft); }
 const curveStyle = `.thin { stroke-width: 1.2; fill: none; stroke-dasharray: 4 3; }
 .bold { stroke-width: 2.4; fill: none; }
 .mark { stroke: var(--paper); }
-${colours.map((colour, i) => `.curve${i} path { stroke: ${colour}; } .curve${i} .mark { fill: ${colour}; stroke: var(--paper); }`).join('\n')}
+${colours.map(curveStyle).join('\n')}
 `

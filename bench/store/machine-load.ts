@@ -4,5 +4,6 @@ import { cpus, loadavg } from 'node:os'
 export function machineLoad(): string {
   const [load = 0] = loadavg()
   const cores = cpus().length
-  return `Final load average: ${load.toFixed(1)}.${load > 2 * cores ? ' **The machine was busy, so only bytes and round trips are reliable.**' : ''}`
+  const warning = load > 2 * cores ? ' **The machine was busy, so only bytes and round trips are reliable.**' : ''
+  return `Final load average: ${load.toFixed(1)}.${warning}`
 }

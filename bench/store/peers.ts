@@ -7,7 +7,8 @@ export const storePeers: readonly StorePeer[] = [
     title: 'Meldkit',
     packages: [],
     about:
-      'An eventual `pnCounter` and `lwwMap`. Each change has a receipt. While a message is in flight, changes are batched for up to 5 ms.',
+      'An eventual `pnCounter` and `lwwMap`. Each change has a receipt. ' +
+      'While a message is in flight, changes are batched for up to 5 ms.',
     load: () => import('./meldkit'),
   },
   {
@@ -15,7 +16,9 @@ export const storePeers: readonly StorePeer[] = [
     title: 'y-websocket',
     packages: ['yjs', 'y-websocket', '@y/websocket-server'],
     about:
-      'Two `Y.Map`s, one with a number per client as the counter. Each transaction is one unacknowledged message. To persist, the server uses LevelDB (`YPERSISTENCE`) and the client one file, because y-indexeddb needs a browser.',
+      'Two `Y.Map`s, one with a number per client as the counter. Each transaction is one unacknowledged message. ' +
+      'To persist, the server uses LevelDB (`YPERSISTENCE`) and the client one file, because y-indexeddb ' +
+      'needs a browser.',
     load: () => import('./y-websocket'),
   },
   {
@@ -28,7 +31,8 @@ export const storePeers: readonly StorePeer[] = [
       '@automerge/automerge-repo-storage-nodefs',
     ],
     about:
-      'A `Counter` and an object, persisted by `NodeFSStorageAdapter`. It alone keeps the full history, and sends at most every 100 ms.',
+      'A `Counter` and an object, persisted by `NodeFSStorageAdapter`. It alone keeps the full history, and sends ' +
+      'at most every 100 ms.',
     load: () => import('./automerge-repo'),
   },
 ]

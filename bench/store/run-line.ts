@@ -21,7 +21,10 @@ export function runLine({ part, seed, minutes, versions = new Map() }: RunInfo &
 function machine(): string {
   const processors = cpus()
   const date = new Date().toISOString().slice(0, 10)
-  return `Measured on ${date}: ${processors[0]?.model.trim()}, ${processors.length} cores, ${Math.round(totalmem() / 2 ** 30)} GB memory, Node ${process.version}, ${process.platform} ${process.arch}.`
+  return (
+    `Measured on ${date}: ${processors[0]?.model.trim()}, ${processors.length} cores, ` +
+    `${Math.round(totalmem() / 2 ** 30)} GB memory, Node ${process.version}, ${process.platform} ${process.arch}.`
+  )
 }
 
 export type Verdict = 'met' | 'missed' | 'not measured'

@@ -29,7 +29,8 @@ const tables: { readonly [job: string]: Table } = {
   local: {
     title: 'Local changes',
     about:
-      '50,000 increments (automerge-repo: 5,000) with a subscriber and no connection, yielding after every 100. Only Meldkit also saves them, to `memoryStorage`. CPU time includes garbage collector threads.',
+      '50,000 increments (automerge-repo: 5,000) with a subscriber and no connection, yielding after every 100. ' +
+      'Only Meldkit also saves them, to `memoryStorage`. CPU time includes garbage collector threads.',
     columns: [
       { title: 'elapsed µs', of: of('wall') },
       { title: 'CPU µs', of: of('cpu'), goal: { most: 8 } },
@@ -38,7 +39,9 @@ const tables: { readonly [job: string]: Table } = {
   replicate: {
     title: 'Replication',
     about:
-      'The client increments in memory for 2 s, yielding every 5 ms. Timing ends when the server has the sum. Latency is measured to the server’s listener, for 500 increments 5 ms apart: first in new processes, then again.',
+      'The client increments in memory for 2 s, yielding every 5 ms. Timing ends when the server has the sum. ' +
+      'Latency is measured to the server’s listener, for 500 increments 5 ms apart: first in new ' +
+      'processes, then again.',
     columns: [
       { title: 'increments/s', of: of('perSecond'), goal: { least: 100_000 } },
       { title: 'in transactions of 1,000', of: of('perSecondAtOnce') },
@@ -51,7 +54,8 @@ const tables: { readonly [job: string]: Table } = {
   'first-sync': {
     title: 'First sync of 100,000 entries',
     about:
-      'An empty client loads the map from the server’s memory. “Snapshot” is the exported size. Blocks include garbage collection, which causes Meldkit’s longest.',
+      'An empty client loads the map from the server’s memory. “Snapshot” is the exported size. ' +
+      'Blocks include garbage collection, which causes Meldkit’s longest.',
     columns: [
       { title: 'ms', of: of('ms'), goal: { most: 1500 } },
       { title: 'bytes', of: of('bytes') },
@@ -63,7 +67,8 @@ const tables: { readonly [job: string]: Table } = {
   reconnect: {
     title: 'Reconnecting',
     about:
-      'The server changes ten of 100,000 entries while the client is disconnected. Bytes include the WebSocket upgrade. Round trips count the server’s replies.',
+      'The server changes ten of 100,000 entries while the client is disconnected. ' +
+      'Bytes include the WebSocket upgrade. Round trips count the server’s replies.',
     columns: [
       { title: 'bytes', of: of('bytes'), goal: { most: kib } },
       { title: 'round trips', of: of('turns') },
@@ -72,7 +77,8 @@ const tables: { readonly [job: string]: Table } = {
   restart: {
     title: 'Reconnecting after a restart',
     about:
-      'The same, but both processes restart from disk. Meldkit’s comparison takes two or three round trips (five at most); the handshake takes the rest.',
+      'The same, but both processes restart from disk. Meldkit’s comparison takes two or three round trips (five ' +
+      'at most); the handshake takes the rest.',
     columns: [
       { title: 'bytes', of: of('bytes'), goal: { most: 16 * kib } },
       { title: 'round trips', of: of('turns') },
@@ -123,7 +129,9 @@ export function loadTable(curves: LoadCurves): string {
 }
 
 const loadAbout =
-  'Changes are scheduled at a fixed rate for 2 s (open loop, 1 ms ticks). Latency counts from the scheduled time, so it includes queueing. A dash marks changes that had not arrived 7 s after the end. An overloaded store skips the higher rates.'
+  'Changes are scheduled at a fixed rate for 2 s (open loop, 1 ms ticks). ' +
+  'Latency counts from the scheduled time, so it includes queueing. A dash marks changes that had not arrived 7 s ' +
+  'after the end. An overloaded store skips the higher rates.'
 
 export interface StorePage extends RunInfo {
   readonly tables: readonly string[]
@@ -141,7 +149,9 @@ export function storePage({ tables, rounds, ...run }: StorePage): string {
 
 ${runLine({ ...run, part: 'store' })}
 
-A client and a server share a counter and a map of numbers. ${runs} All stores use the same HTTP server, and bytes are counted at its sockets. Convergence is checked before and after. The stores make different promises, so smaller is not always better:
+A client and a server share a counter and a map of numbers. ${runs} All stores use the same HTTP server, and bytes \
+are counted at its sockets. Convergence is checked before and after. The stores make different promises, so smaller \
+is not always better:
 
 ${peers.join('\n')}
 

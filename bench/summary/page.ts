@@ -67,7 +67,8 @@ export function summaryText(sections: readonly Section[], run: RunInfo & { reado
     '![The table below as bars: how much better or worse Meldkit is than each library](benchmarks/summary.svg)',
     ['| | Meldkit | other library | Meldkit is |', '|---|--:|--:|---|', ...table].join('\n'),
     '## What the rows measure',
-    `Figures are medians of ${run.rounds} rounds. In each round the libraries take turns, each in new processes. The long text's stored bytes and memory are measured once.`,
+    `Figures are medians of ${run.rounds} rounds. In each round the libraries take turns, each in new processes. ` +
+      `The long text's stored bytes and memory are measured once.`,
     groups.map(({ title, about }) => `- **${title}.** ${about}`).join('\n'),
     runLine({ ...run, part: 'summary' }),
   )

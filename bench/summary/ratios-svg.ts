@@ -25,7 +25,9 @@ export function ratiosSvg(sections: readonly Section[]): string {
   let y = top
   const body = sections.flatMap(({ title, lines }) => {
     y += lineHeight + 6
-    const heading = `<path class="rule" d="M${left} ${y - 17}H${width - left}"/><text class="name" x="${left}" y="${y}">${title}</text>`
+    const heading =
+      `<path class="rule" d="M${left} ${y - 17}H${width - left}"/>` +
+      `<text class="name" x="${left}" y="${y}">${title}</text>`
     const bars = lines.map((line, i) => bar(line, y + (i + 1) * lineHeight))
     y += lines.length * lineHeight
     return [heading, ...bars]
@@ -37,7 +39,8 @@ export function ratiosSvg(sections: readonly Section[]): string {
     `<text class="name" x="${middle + 10}" y="${top - 4}">Meldkit is better →</text>`,
     ...body,
     `<path class="axis" d="M${middle} ${top - 16}V${y + 8}"/>`,
-    `<text x="${middle}" y="${y + 24}" text-anchor="middle">The scale is logarithmic, and bars end at ${mostFactor}×.</text>`,
+    `<text x="${middle}" y="${y + 24}" text-anchor="middle">The scale is logarithmic, and bars end at ` +
+      `${mostFactor}×.</text>`,
   ])
 }
 

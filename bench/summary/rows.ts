@@ -67,7 +67,10 @@ export const groups: readonly Group[] = [
   {
     title: 'Short text sessions, from a cold start',
     about:
-      'A new process replays the first 20,000 edits of rustcode, and another those of seph-blog1, without any warm-up. The times are added. Both traces include pastes. The stores share one process, batch their updates and yield every 100 edits. Beside them, Yjs edits a bare document, or applies each update to a second one. The 5,000 keystrokes are the start of automerge-paper.',
+      'A new process replays the first 20,000 edits of rustcode, and another those of seph-blog1, without any ' +
+      'warm-up. The times are added. Both traces include pastes. The stores share one process, batch their ' +
+      'updates and yield every 100 edits. Beside them, Yjs edits a bare document, or applies each update to a ' +
+      'second one. The 5,000 keystrokes are the start of automerge-paper.',
     rows: [
       ...[
         row('cold-edit', 'Make 40,000 edits', session('edit', ...texts), ms, [0.5, 0.25]),
@@ -82,7 +85,9 @@ export const groups: readonly Group[] = [
   {
     title: 'A long text',
     about:
-      'These rows replay automerge-paper after a warm-up, one transaction per keystroke. Only Meldkit produces an immutable version each time. The last row gets the whole string and reads the new character, so V8 must flatten the string.',
+      'These rows replay automerge-paper after a warm-up, one transaction per keystroke. ' +
+      'Only Meldkit produces an immutable version each time. The last row gets the whole string and reads the new ' +
+      'character, so V8 must flatten the string.',
     rows: [
       row('paper-edit', 'Type 260,000 keystrokes', paperEdits, ['automerge-paper', 'ms'], [1.8, 1]),
       row('paper-update', 'Type them and encode each', paperUpdates, ms, [2, 1]),
@@ -93,7 +98,9 @@ export const groups: readonly Group[] = [
   {
     title: 'Maps and lists',
     about:
-      'A draft step assigns one number and produces an immutable version. Meldkit also computes the delta. Immer freezes its results by default, and is faster without that. A sample has 10,000 steps, or 500 to 1,000 where a step takes about a millisecond.',
+      'A draft step assigns one number and produces an immutable version. Meldkit also computes the delta. ' +
+      'Immer freezes its results by default, and is faster without that. ' +
+      'A sample has 10,000 steps, or 500 to 1,000 where a step takes about a millisecond.',
     rows: [
       row('map-fill', 'Write 100,000 entries at once', mapFill, ms, [1.1, 0.6]),
       row('map-encode', 'Encode that map', mapEncode, ['encode', 'ms'], [1.9, 1]),
@@ -104,7 +111,10 @@ export const groups: readonly Group[] = [
   {
     title: 'Stores and servers',
     about:
-      'The import loads the built `meldkit` and `meldkit/store`. In the store, only Meldkit also saves each change, to memory. One of the 700 clients types 60 keystrokes in 6 s, without a warm-up. CPU is the server’s time per keystroke, and latency is measured at ten of the first clients. Each room has one client.',
+      'The import loads the built `meldkit` and `meldkit/store`. In the store, only Meldkit also saves each ' +
+      'change, to memory. One of the 700 clients types 60 keystrokes in 6 s, without a warm-up. ' +
+      'CPU is the server’s time per keystroke, and latency is measured at ten of the first clients. ' +
+      'Each room has one client.',
     rows: [
       row('import', 'Import the library in Node', contest(importing, 'meldkit', 'yjs'), ms, [1.5, 1]),
       row('store-change', 'Change a store with a subscriber', contest(storeChange, ...servers), us, [1.8, 1]),
@@ -116,7 +126,8 @@ export const groups: readonly Group[] = [
   {
     title: 'Bytes and memory',
     about:
-      'The text is stored with its history, in each library’s densest format. Memory is the growth of the heap and its buffers.',
+      'The text is stored with its history, in each library’s densest format. ' +
+      'Memory is the growth of the heap and its buffers.',
     rows: [
       row('bytes-text', 'The long text, stored', paperBytes, bytes),
       row('bytes-updates', 'Its updates, sent', paperUpdates, bytes),

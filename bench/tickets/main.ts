@@ -205,32 +205,39 @@ async function main(): Promise<void> {
     jobs.map(([title], at) => `| ${title} | ${figures[at]?.map(shown).join(' | ')} |`).join('\n')
   const rateOf = (title: string): number => rates[rateJobs.findIndex(job => job[0] === title)]?.[1] ?? Number.NaN
   const goals = (how: How): string =>
-    `${shown(rateOf(`${how}, room on LevelDB`))} and ${shown(rateOf(`${how}, room in PostgreSQL`) / rateOf(`${how}, plain PostgreSQL`))}`
+    `${shown(rateOf(`${how}, room on LevelDB`))} and ` +
+    `${shown(rateOf(`${how}, room in PostgreSQL`) / rateOf(`${how}, plain PostgreSQL`))}`
   const text = `# Ticket sales
 
 ${runLine({ part: 'tickets', minutes: (performance.now() - startMs) / 60_000 })}
 
 Figures are medians of ${count} runs.
 
-A room server runs in its own process, and all clients share another. A *change* sells one seat with \`seats.change\`. An *action* also writes an order and counts the revenue.
+A room server runs in its own process, and all clients share another. A *change* sells one seat with \
+\`seats.change\`. An *action* also writes an order and counts the revenue.
 
 ## One sale
 
-The room is on LevelDB, with one buyer and one viewer. Bytes are WebSocket messages in both directions, and the keys and values that the server writes. They leave out [new snapshots](../guarantees/strong.md#cost), which at most double the disk's share.
+The room is on LevelDB, with one buyer and one viewer. Bytes are WebSocket messages in both directions, and the keys \
+and values that the server writes. They leave out [new snapshots](../guarantees/strong.md#cost), which at most double \
+the disk's share.
 
-| | buyer, bytes | viewer, bytes | disk, bytes | first sale, ms | median, ms | viewer's first load, ms | server's heap, MB |
+| | buyer, bytes | viewer, bytes | disk, bytes | first sale, ms | median, ms | viewer's first load, ms | server's \
+heap, MB |
 |---|--:|--:|--:|--:|--:|--:|--:|
 ${rowsOf(costJobs, costs)}
 
 ## Sales per second
 
-${buyers} buyers of different seats each make one sale after another. Plain PostgreSQL gets the same writes as one prepared statement, over 32 connections and without an application server. Every write is synced to disk.
+${buyers} buyers of different seats each make one sale after another. Plain PostgreSQL gets the same writes as one \
+prepared statement, over 32 connections and without an application server. Every write is synced to disk.
 
 | | first ${shown(durationMs / 2000)} s | next ${shown(durationMs / 1000)} s | server's CPU per sale, µs |
 |---|--:|--:|--:|
 ${rowsOf(rateJobs, rates)}
 
-The goals are 5,000 sales a second on LevelDB, and 0.7 of plain PostgreSQL. Changes reach ${goals('change')}. Actions reach ${goals('action')}.
+The goals are 5,000 sales a second on LevelDB, and 0.7 of plain PostgreSQL. Changes reach ${goals('change')}. \
+Actions reach ${goals('action')}.
 `
   console.log(text)
   if (values.write) writePage(values, 'tickets', text)

@@ -55,6 +55,7 @@ for (const [job, title] of chosen)
 
 const ours = gzippedBytes("export { filter, groupBy, join, mapValues, sortBy, sum } from '../src/index.ts'")
 const theirs = gzippedBytes(
-  "export { D2, MultiSet, consolidate, filter, leftJoin, map, orderByWithFractionalIndex, output, reduce } from '@electric-sql/d2mini'",
+  'export { D2, MultiSet, consolidate, filter, leftJoin, map, orderByWithFractionalIndex, output, reduce } from ' +
+    "'@electric-sql/d2mini'",
 )
 console.log(`\nThese views, minified and gzipped: ${ours} / ${theirs} bytes.`)

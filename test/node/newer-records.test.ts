@@ -92,7 +92,7 @@ describe('records of a newer schema', () => {
     expect(status(newer.state('ann')).kept).toEqual([])
   })
 
-  test.each(['eventual', 'causal'] as const)('also stay in %s data if they are intact but unreadable for an unknown reason', of => {
+  test.each(['eventual', 'causal'] as const)('also stay in %s data if intact but unreadable', of => {
     const broken = seal(
       Uint8Array.from({ length: 100 }, () => 255),
       fingerprintOf(New),

@@ -201,13 +201,13 @@ test('the stored format of copies is stable', () => {
     votes: hex(copiesOf(pnCounter()).encode(votes)),
     message: hex(encodeMessage({ to: 'quorum', kind: 'write', name, epoch: 3, key: 'door', copy })),
   }
-  expect(goldens).toMatchInlineSnapshot(`
-    {
-      "door": "21ac028874696c6c3a372f3408011269730703846f70656e053ff800000000000000",
-      "message": "1436018874696c6c3a372f3409020384646f6f722221ac028874696c6c3a372f3408011269730703846f70656e053ff800000000000000",
-      "votes": "4d013b26c74d827c7ca60001000674696c6c23370201000101f5eac6bcf654010101011500",
-    }
-  `)
+  expect(goldens).toEqual({
+    door: '21ac028874696c6c3a372f3408011269730703846f70656e053ff800000000000000',
+    message:
+      '1436018874696c6c3a372f3409020384646f6f722221ac028874696c6c3a' +
+      '372f3408011269730703846f70656e053ff800000000000000',
+    votes: '4d013b26c74d827c7ca60001000674696c6c23370201000101f5eac6bcf654010101011500',
+  })
   expect(copiesOf(register('')).decode(Buffer.from(goldens.door, 'hex'))).toEqual(door)
 })
 

@@ -216,7 +216,7 @@ describe.each(versions.map(({ name }) => name))('version %s', version => {
       })
     })
 
-    test(`records that lose a field ${isFirst ? 'are refused until the old schema was opened once' : 'keep it'}`, async () => {
+    test(`records that lose a field ${isFirst ? 'need one open with the old schema' : 'keep it'}`, async () => {
       const session = await source()
       const narrow = changedSchema({ title: todoFields.title })
       if (isFirst) {

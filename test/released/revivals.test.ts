@@ -30,13 +30,16 @@ function undone(type: AnyCrdt, value: string | string[]): string {
 }
 
 test('revivals keep their bytes', () => {
-  expect(undone(text(), 'hi')).toMatchInlineSnapshot(
-    `"TQEv6y3VWRnTRAACAAFhAgEDAQTi1aLjGAMAAWICAQABAd76h6CfAgKGAQEBAgACDQIAAAEAAgEABgADAwIBAQgAAAIBAgEBAQABAQQBAwAAAQIBAQEBAAEBBAEDAAAABGhp"`,
+  expect(undone(text(), 'hi')).toBe(
+    'TQEv6y3VWRnTRAACAAFhAgEDAQTi1aLjGAMAAWICAQABAd76h6CfAgKGAQEBAgACDQIAAAEAAgEABgADAwIBAQgAAAIBAgEBAQABAQQBAwAAA' +
+      'QIBAQEBAAEBBAEDAAAABGhp',
   )
-  expect(undone(list(), ['h', 'i'])).toMatchInlineSnapshot(
-    `"TQGaD0FYXLutXQACAAFhAgEDAQTIsZ3upUUDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYAAwMCAQEIAAACAQIBAQEAAQEEAQMAAAECAQEBAQABAQQBAwAAAAKBaIFp"`,
+  expect(undone(list(), ['h', 'i'])).toBe(
+    'TQGaD0FYXLutXQACAAFhAgEDAQTIsZ3upUUDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYAAwMCAQEIAAACAQIBAQEAAQEEAQMAA' +
+      'AECAQEBAQABAQQBAwAAAAKBaIFp',
   )
-  expect(undone(list(lwwRegister('')), ['h', 'i'])).toMatchInlineSnapshot(
-    `"TQFO1VSnRTBsMgACAAFhAgEHAQie2ZWrlSsDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYCAwcCAQEIAAACAQIBAQEAAQEGAQUAAAECAQEBAQABAQYBBQAAAALSAwELgWhIgWk="`,
+  expect(undone(list(lwwRegister('')), ['h', 'i'])).toBe(
+    'TQFO1VSnRTBsMgACAAFhAgEHAQie2ZWrlSsDAAFiAgEAAQHe+oegnwIChgEBAQIAAg0CAAABAAIBAAYCAwcCAQEIAAACAQIBAQEAAQEGAQUAA' +
+      'AECAQEBAQABAQYBBQAAAALSAwELgWhIgWk=',
   )
 })

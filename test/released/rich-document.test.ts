@@ -10,8 +10,9 @@ test('a rich document keeps its bytes', () => {
     for (const name of 'block embed link bold italic underline strike code color note'.split(' ')) edit.mark(0, 1, name)
   })
   const bytes = encode(Page, page)
-  expect(Buffer.from(bytes).toString('base64')).toMatchInlineSnapshot(
-    `"TQFna+x0TI7a2wABAAFhAgELAQzhwuWz3T4BAgEBAgACCQIAAAAEaGnWAQEDAgABAQECAQECTAQAAQEBAgEBAkwGAAEBAQIBAQJMCAABAQEBAQICTAoAAQEBAQECAkwMAAEBAQEBAgJMDgABAQEBAQICTBAAAQEBAQECAkwAhWNvbG9yAAEBAQEBAgJIAYRub3RlAAEBAQIBAQI="`,
+  expect(Buffer.from(bytes).toString('base64')).toBe(
+    'TQFna+x0TI7a2wABAAFhAgELAQzhwuWz3T4BAgEBAgACCQIAAAAEaGnWAQEDAgABAQECAQECTAQAAQEBAgEBAkwGAAEBAQIBAQJMCAABAQEBA' +
+      'QICTAoAAQEBAQECAkwMAAEBAQEBAgJMDgABAQEBAQICTBAAAQEBAQECAkwAhWNvbG9yAAEBAQEBAgJIAYRub3RlAAEBAQIBAQI=',
   )
   expect(view(Page, decode(richDocument(), bytes))).toEqual(view(Page, page))
 })

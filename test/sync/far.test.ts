@@ -19,7 +19,7 @@ const forgetful = tampered({
 })
 
 for (const delivery of ['causal', 'arrival'] as const)
-  test(`${delivery}: everybody comes to have everything`, () => {
+  test(`${delivery}: all replicas converge`, () => {
     const scenario = syncScenario(`far behind, ${delivery}`, {
       delivery,
       largeEntries: 0,

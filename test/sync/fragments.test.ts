@@ -127,7 +127,7 @@ describe('a large state', () => {
   })
 })
 
-test('a long text with small additions by many writers is not split, since its fragments would depend on each other', () => {
+test('a long text with small additions by many writers is not split', () => {
   const Notes = text()
   let version = replica(Notes, 'writer-0')
   for (let i = 1; i <= 700; i++) {

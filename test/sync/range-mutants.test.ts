@@ -69,7 +69,7 @@ const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] 
     { take: (...args) => ({ ...rightSteps.take(...args), ahead: emptyContext() }) },
   ],
   [
-    'what the other lacks stays: absence is taken for ignorance',
+    'entries that the peer has removed are kept',
     {
       found(asker) {
         const found = rightSteps.found(asker)
@@ -81,7 +81,7 @@ const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] 
     },
   ],
   [
-    'the other is taken to have seen what we have',
+    'the peer is assumed to have our causal context',
     {
       found: asker => {
         const found = rightSteps.found(asker)
@@ -90,7 +90,7 @@ const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] 
     },
   ],
   [
-    'only what was added is told',
+    'only additions are applied',
     {
       take(asker, answer, head, limits) {
         const next = rightSteps.take(asker, answer, head, limits)
@@ -99,7 +99,10 @@ const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] 
       },
     },
   ],
-  ['the first answer is believed to say all', { take: (...args) => ({ ...rightSteps.take(...args), pending: [] }) }],
+  [
+    'the comparison stops after the first answer',
+    { take: (...args) => ({ ...rightSteps.take(...args), pending: [] }) },
+  ],
 ]
 
 test('the real steps keep the law', () => {

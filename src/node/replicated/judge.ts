@@ -47,6 +47,8 @@ export function judge(
 }
 
 export function reportRejection(context: StepContext, of: DataClass, { from, reason }: Rejected): void {
-  const text = `Store: ${show(from)} has rejected a change that is final here, so it receives no more ${of} data until it reconnects. ${reason} Give both stores the same rules, limits and time.`
+  const text =
+    `Store: ${show(from)} has rejected a change that is final here, so it receives no more ${of} data until it ` +
+    `reconnects. ${reason} Give both stores the same rules, limits and time.`
   context.effects.push({ kind: 'error', text })
 }

@@ -126,11 +126,18 @@ function read<T extends AnyCrdt>(
     if (!(error instanceof DecodeError)) throw error
     const { code, message } = error
     invariant(code !== 'type', 'schema', () => {
-      return `The record ${key} on disk is of another type. ${message} Declare the change with evolve(previousSchema, …) of meldkit/schema, or give the changed field a new name. Nothing was written.`
+      return (
+        `The record ${key} on disk is of another type. ${message} Declare the change with evolve(previousSchema, …) ` +
+        'of meldkit/schema, or give the changed field a new name. Nothing was written.'
+      )
     })
     // Without this record, the other fields in it would show as empty.
     invariant(code !== 'upgrade' || schemas === undefined, 'schema', () => {
-      return `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. Keep it in the schema, or remove it with evolve(previousSchema, …) and removed() of meldkit/schema. Nothing was written.`
+      return (
+        `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. ` +
+        'Keep it in the schema, or remove it with evolve(previousSchema, …) and removed() of meldkit/schema. ' +
+        'Nothing was written.'
+      )
     })
     // A valid checksum means that it was written like this. If a bug prevents reading it, a later release may succeed.
     return code === 'version' || isWhole(bytes) ? 'kept' : 'damaged'

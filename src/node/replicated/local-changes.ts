@@ -113,7 +113,8 @@ function ownProblem(
   if (hidden !== undefined)
     return explained(
       'permission',
-      `${hidden}: the field cannot be changed here, because this store cannot read it. Grant read permission on the server.`,
+      `${hidden}: the field cannot be changed here, because this store cannot read it. ` +
+        'Grant read permission on the server.',
     )
   return sizeProblem(settings.ownLimits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
 }

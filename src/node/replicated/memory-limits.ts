@@ -66,7 +66,10 @@ export function sizeProblem(limits: HeldLimits, growth: Growth): string | undefi
     countUnknown(type, after) > unknownFieldsMax &&
     countUnknown(type, after) > countUnknown(type, before)
   )
-    return `This store keeps at most ${unknownFieldsMax} fields that its schema does not declare. Nothing was changed. Upgrade it.`
+    return (
+      `This store keeps at most ${unknownFieldsMax} fields that its schema does not declare. ` +
+      'Nothing was changed. Upgrade it.'
+    )
   const known = before.seen === last.seen ? last.bytes : bounds.get(before.seen)
   if (known !== undefined) {
     const added = bytesPerChange + bytesPerByte * bytesOf(type, delta.state) + historyBytes(delta.seen)
@@ -126,7 +129,10 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   }
   const writers = countReplicas(after.seen)
   if (writers <= writersMax || writers <= countReplicas(before.seen)) return undefined
-  return `The history would name ${writers} writers, and this store allows at most ${writersMax}. Nothing was changed. Raise limits.writersMax in the options of this store.`
+  return (
+    `The history would name ${writers} writers, and this store allows at most ${writersMax}. Nothing was changed. ` +
+    'Raise limits.writersMax in the options of this store.'
+  )
 }
 
 /** The memory of a field or store before and after a change, and its limit. */

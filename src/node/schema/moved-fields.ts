@@ -43,7 +43,10 @@ export function refuseMovedFields(
     const text = (of = ''): string =>
       of.replace(/\/(.*)/s, (_, key) => (key === name ? '' : ` in the group ${show(key)}`))
     invariant(old === undefined, 'schema', () => {
-      return `Schema: ${show(name)} is stored as ${text(old)}, and declared as ${text(home)}. Declare the change with evolve() of meldkit/schema, or give the new field a new name. Nothing was written.`
+      return (
+        `Schema: ${show(name)} is stored as ${text(old)}, and declared as ${text(home)}. ` +
+        'Declare the change with evolve() of meldkit/schema, or give the new field a new name. Nothing was written.'
+      )
     })
   }
 }

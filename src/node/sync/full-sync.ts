@@ -40,7 +40,8 @@ export const allExtensions: SyncExtensions = {
  *
  * const Likes = pnCounter()
  * const { effects } = runMachine(sync({ type: Likes, delivery: 'causal' }), [
- *   { kind: 'start', replica: replica(Likes, 'ann'), members: ['ann', 'bob'], epoch: 1, wallMs: 0, monotonicMs: 0, random: 7 },
+ *   { kind: 'start', replica: replica(Likes, 'ann'), members: ['ann', 'bob'], epoch: 1,
+ *     wallMs: 0, monotonicMs: 0, random: 7 },
  * ])
  * effects[0].kind === 'send' && effects[0].to // => 'bob'
  * ```

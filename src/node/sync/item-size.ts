@@ -64,7 +64,8 @@ function longestPart(type: AnyCrdt, state: unknown, bytesMax: number): number {
 export function tooLarge(what: string, bytes: number, bytesMax = messageBytesDefault): string {
   return explained(
     'too-large',
-    `${what} has ${bytes} bytes, and other stores accept at most ${bytesMax} in one piece. Nothing was changed. Split it into several entries, or keep a large file elsewhere and store its URL.`,
+    `${what} has ${bytes} bytes, and other stores accept at most ${bytesMax} in one piece. Nothing was changed. ` +
+      'Split it into several entries, or keep a large file elsewhere and store its URL.',
   )
 }
 

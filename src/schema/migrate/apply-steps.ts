@@ -74,11 +74,13 @@ export function checkNames(slots: readonly Slot[]): void {
     for (const other of slots.slice(0, i)) {
       if (other.label === label && !isRemoved && !other.isRemoved)
         impossible(
-          `Migration of ${show(label)}: a field has this name already. Remove it in an earlier evolve, or choose another name.`,
+          `Migration of ${show(label)}: a field has this name already. Remove it in an earlier evolve, or ` +
+            'choose another name.',
         )
       if (other.name === name)
         impossible(
-          `Migration of ${show(name)}: an earlier field is still stored under this name. Add the new field under another name, and rename it in the next evolve.`,
+          `Migration of ${show(name)}: an earlier field is still stored under this name. ` +
+            'Add the new field under another name, and rename it in the next evolve.',
         )
     }
   })
@@ -126,7 +128,8 @@ function addedSlot(slots: readonly Slot[], label: string, { field, derived }: Ad
   const apart = sources.find(source => homeOf(source) !== homeOf(slot))
   if (apart !== undefined)
     impossible(
-      `a default must be stored with its sources. Declare the field ${homeOf(apart)}, as ${show(apart.label)} originally was.`,
+      `a default must be stored with its sources. Declare the field ${homeOf(apart)}, as ${show(apart.label)} ` +
+        'originally was.',
     )
   return { ...slot, ...derivedSlot(slot.type, sources, derived.initial) }
 }

@@ -20,7 +20,8 @@ export function derivedSlot(
   const isCounter = type.tag === 'pnCounter' || type.tag === 'gCounter'
   if (type.lens !== undefined || !(isCounter || type.tag === 'lwwRegister'))
     impossible(
-      `only lwwRegister, pnCounter and gCounter can have a derived default, got ${type.tag}. Use one of them, or convert the old field with retyped(…).`,
+      `only lwwRegister, pnCounter and gCounter can have a derived default, got ${type.tag}. ` +
+        'Use one of them, or convert the old field with retyped(…).',
     )
   const withDefault = isCounter ? counterFrom(type) : registerFrom(type)
   const plain = withDefault(type.view(type.bottom))

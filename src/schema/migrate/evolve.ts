@@ -93,7 +93,8 @@ function slotsIn(schema: Schema): readonly Slot[] {
   const replaced = changed.find(slot => isMissing(slot) && Object.hasOwn(schema, slot.label))
   if (replaced !== undefined)
     impossible(
-      `Migration of ${show(replaced.label)}: the field was replaced after evolve, which would hide its data. Change it in another evolve call.`,
+      `Migration of ${show(replaced.label)}: the field was replaced after evolve, which would hide its data. ` +
+        'Change it in another evolve call.',
     )
   // A schema that picks some fields of another still needs the sources of their defaults.
   for (const { sources = [] } of slots)

@@ -58,7 +58,9 @@ export function needsOrder(slots: readonly Slot[]): boolean {
   const [raised, native] = ['eventual', 'causal'].map(home => causal.find(slot => homeOf(slot) === home))
   if (raised !== undefined && native !== undefined)
     impossible(
-      `Migration of ${show(raised.label)}: it began as eventual, so its changes cannot be ordered with those of ${show(native.label)}. If ${show(native.label)} is new, add it as eventual and make it causal in the next evolve. Otherwise: ${copyInstead}`,
+      `Migration of ${show(raised.label)}: it began as eventual, so its changes cannot be ordered with those of ` +
+        `${show(native.label)}. If ${show(native.label)} is new, add it as eventual and make it causal in the next ` +
+        `evolve. Otherwise: ${copyInstead}`,
     )
   return raised !== undefined
 }

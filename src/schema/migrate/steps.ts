@@ -81,7 +81,9 @@ export type Step = Added | Removed | Renamed | Mapped | Retyped | WithGuarantee 
  * import { added, evolve } from 'meldkit/schema'
  *
  * const first = { name: eventual(lwwRegister('')) }
- * const second = evolve(first, { nick: added(eventual(lwwRegister('')), { from: ['name'], initial: old => old.name }) })
+ * const second = evolve(first, {
+ *   nick: added(eventual(lwwRegister('')), { from: ['name'], initial: old => old.name }),
+ * })
  * Object.keys(second) // => ['name', 'nick']
  * ```
  */

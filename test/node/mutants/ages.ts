@@ -64,7 +64,7 @@ export const ageMutants: readonly AgeMutant[] = [
     ),
   },
   {
-    name: 'an answer to an earlier life counts',
+    name: 'an answer to an earlier instance counts',
     within: 600,
     isRare: true,
     ...forgetful,
@@ -76,7 +76,7 @@ export const ageMutants: readonly AgeMutant[] = [
     }),
   },
   {
-    name: 'what one member has said counts for all',
+    name: 'the answer of one member counts for all',
     within: 300,
     parts: {
       machine: machine => ({
@@ -95,12 +95,12 @@ export const ageMutants: readonly AgeMutant[] = [
     },
   },
   {
-    name: 'an answer proves something before all that it tells of is here',
+    name: 'an answer counts before its changes have arrived',
     within: 300,
     parts: answered(answer => ({ ...answer, has: emptyContext() })),
   },
   {
-    name: 'what was proven in an earlier life counts',
+    name: 'an age from before a restart counts',
     within: 1000,
     isRare: true,
     ...forgetful,
@@ -120,7 +120,7 @@ export const ageMutants: readonly AgeMutant[] = [
     },
   },
   {
-    name: 'an answer leaves out what an earlier life of the asker had',
+    name: 'an answer omits changes that the reader had before a restart',
     within: 3000,
     isRare: true,
     parts: {
@@ -145,7 +145,7 @@ export const ageMutants: readonly AgeMutant[] = [
     },
   },
   {
-    name: 'the wall clock alone tells the age',
+    name: 'the age depends only on the wall clock',
     within: 300,
     ageIn(state, of, { wallMs }) {
       let ageMs = 0
@@ -159,14 +159,14 @@ export const ageMutants: readonly AgeMutant[] = [
   },
   {
     ...agingMembers,
-    name: 'an answer counts of who knows later members',
+    name: 'an answer from a later epoch counts',
     within: 3000,
     mayStall: true,
     parts: answered((answer, state) => ({ ...answer, epoch: Math.min(answer.epoch, state.members.epoch) })),
   },
   {
     ...agingMembers,
-    name: 'members to be are not asked',
+    name: 'future members are not asked',
     within: 3000,
     ...(isDeep ? {} : { isRare: true }),
     mayStall: true,

@@ -74,7 +74,7 @@ const changesFrom = (event: NodeEvent): string | undefined =>
 
 export const connectionMutants: readonly ConnectionMutant[] = [
   {
-    name: 'a message from which something was left out that one peer has goes to all',
+    name: 'a message tailored to one peer is broadcast',
     within: 200,
     from: 143,
     wrap: stepping(({ state, effects }) => ({
@@ -109,7 +109,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     }),
   },
   {
-    name: 'an author counts as having what others wrote',
+    name: 'an author is assumed to have the changes of other writers',
     within: 200,
     from: 19,
     wrap: remembering((state, event) => {
@@ -118,7 +118,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     }),
   },
   {
-    name: 'several changes are told as if they were the next one',
+    name: 'several changes are encoded as one compact change',
     within: 40,
     wrap: telling(({ bytes, brief }) => {
       const delta = brief === undefined && bytes.length > 0 ? decode(Page, bytes) : undefined
@@ -133,7 +133,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     }),
   },
   {
-    name: 'a short change is taken for the one after another change',
+    name: 'a compact change is decoded against the wrong predecessor',
     within: 40,
     wrap: telling(({ brief }) => {
       if (brief === undefined) return undefined
@@ -154,7 +154,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     })),
   },
   {
-    name: 'a position is counted from the life before',
+    name: 'a position of the previous session is reused',
     within: 40,
     from: 6,
     wrap(machine, name) {
@@ -173,7 +173,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     },
   },
   {
-    name: 'what is on its way when a connection ends counts as received',
+    name: 'messages in flight at a disconnect count as received',
     within: 40,
     from: 4,
     wrap(machine, name) {

@@ -59,7 +59,7 @@ const mistakes: readonly Wrong[] = [
     },
   },
   {
-    name: 'a member takes what was made in a turn of another',
+    name: 'a member accepts a change from a turn that another member granted',
     within: 20_000,
     isRare: true,
     before(state, event) {

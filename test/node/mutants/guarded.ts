@@ -76,7 +76,7 @@ const strongMistakes: readonly (Found & { readonly wrap: Wrap })[] = [
     }),
   },
   {
-    name: 'a member accepts from anybody what it holds already',
+    name: 'a member accepts an already held value from any peer',
     within: 4000,
     isRare: true,
     wrap: wrong((event, state) => {
@@ -88,7 +88,7 @@ const strongMistakes: readonly (Found & { readonly wrap: Wrap })[] = [
     }),
   },
   {
-    name: 'anybody is believed who the members are',
+    name: 'a member list is trusted from any peer',
     within: 100,
     wrap: wrong(event => (event.message.to === 'members' ? { event: { ...event, from: 'n1' } } : {})),
   },
@@ -123,7 +123,7 @@ export const guardedMutants: readonly (Found & ClusterOptions)[] = strongMistake
 export const guardedQuorumMutants: readonly (Found & QuorumClusterOptions)[] = [
   {
     ...guardedQuorum,
-    name: 'a member takes what a reader writes back',
+    name: 'a member trusts the read repair of a read-only peer',
     within: 100,
     machine: (machine, id) =>
       wrong(event =>

@@ -184,7 +184,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     parts: { receipt: ackedIsSaved },
   },
   {
-    name: 'a start takes the incarnation of the life before',
+    name: 'a start reuses the previous incarnation',
     within: 300,
     kinds: ['eventual'],
     parts: {
@@ -192,14 +192,14 @@ export const nodeMutants: readonly NodeMutant[] = [
     },
   },
   {
-    name: 'writers are taken over before their record is gone',
+    name: 'writer ids are adopted before their record is deleted',
     within: 3000,
     isRare: true,
     ...handedOver,
     parts: { machine: machine => handing(keeping(hasty(key => key === writersRecord)(machine, ''), ''), '') },
   },
   {
-    name: 'writers that were left are used on',
+    name: 'writer ids are used after their handover',
     within: 300,
     ...handedOver,
     parts: { machine: machine => handing(faithful(machine, ''), '') },
@@ -274,7 +274,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     },
   },
   {
-    name: 'records go before what replaces them is on disk',
+    name: 'records are deleted before their replacement is saved',
     within: 6000,
     isRare: true,
     kinds: ['eventual'],
@@ -314,7 +314,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     kinds: ['strong', 'members'],
     isContended: true,
     operations: 16,
-    name: 'an ask of an earlier epoch is answered',
+    name: 'a request of an earlier epoch is answered',
     within: 12_000,
     isRare: true,
     mayStall: true,

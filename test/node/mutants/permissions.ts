@@ -24,14 +24,14 @@ const unjudged = (of: IncomingChange['of']): ChangeFilter => asked(change => (ch
 type Machine = NodeMachine<typeof Fields, typeof Fields>
 
 export const permissionMutants: readonly (Found & PermissionOptions)[] = [
-  { name: 'eventual data are not judged', within: 20, changeFilter: unjudged('eventual') },
-  { name: 'causal data are not judged', within: 20, changeFilter: unjudged('causal') },
-  { name: 'weak data are not judged', within: 20, changeFilter: unjudged('weak') },
-  { name: 'strong data are not judged', within: 20, changeFilter: unjudged('strong') },
-  { name: 'quorum data are not judged', within: 20, changeFilter: unjudged('quorum') },
-  { name: 'who the members are is not judged', within: 20, changeFilter: unjudged('members') },
+  { name: 'eventual data is not filtered', within: 20, changeFilter: unjudged('eventual') },
+  { name: 'causal data is not filtered', within: 20, changeFilter: unjudged('causal') },
+  { name: 'weak data is not filtered', within: 20, changeFilter: unjudged('weak') },
+  { name: 'strong data is not filtered', within: 20, changeFilter: unjudged('strong') },
+  { name: 'quorum data is not filtered', within: 20, changeFilter: unjudged('quorum') },
+  { name: 'membership changes are not filtered', within: 20, changeFilter: unjudged('members') },
   {
-    name: 'a forged import counts as of those whose names it has',
+    name: 'a forged import is attributed to the writers that it names',
     within: 60,
     changeFilter: asked(({ from, writers }) =>
       writers.every(name => name === from) ? {} : { from: servers[0] as string },

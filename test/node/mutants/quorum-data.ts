@@ -87,7 +87,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
     }),
   },
   {
-    name: 'one quorum datum is taken for another',
+    name: 'two quorum fields are confused',
     within: 100,
     kinds: ['register'],
     machine: wrong({
@@ -98,7 +98,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
     }),
   },
   {
-    name: 'a copy is put in place of what is held',
+    name: 'a received copy overwrites the stored one',
     within: 100,
     kinds: ['joined'],
     machine: wrong({
@@ -165,7 +165,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
   },
   {
     ...quorumMembers,
-    name: 'quorum data are not carried over to the next members',
+    name: 'quorum data is not transferred to the next members',
     within: 1500,
     isRare: true,
     machine: wrong({
@@ -179,7 +179,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
   },
   {
     ...quorumMembers,
-    name: 'a change begins anew in a new epoch',
+    name: 'a change reruns its recipe in a new epoch',
     within: 3000,
     isRare: true,
     machine: wrong({
@@ -194,7 +194,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
   },
   {
     ...quorumMembers,
-    name: 'an ask for a copy of an earlier epoch is answered',
+    name: 'a quorum request of an earlier epoch is answered',
     within: 12_000,
     isRare: true,
     machine: wrong({

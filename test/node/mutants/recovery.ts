@@ -37,7 +37,7 @@ const slowly = ['swizzle-clog', 'reordering', 'loss'] as const
 
 export const recoveryMutants: readonly NodeMutant[] = [
   {
-    name: 'a member ignores the numbers that others remember',
+    name: 'a member ignores the write numbers that its peers remember',
     ...silentLoss,
     ...strong,
     faults: ['amnesia-same-id', ...slowly],

@@ -98,24 +98,24 @@ const star = { isStar: true } as const
 
 export const weakMutants: readonly WeakMutant[] = [
   {
-    name: 'what a writer says is not repeated',
+    name: 'a value is not refreshed',
     within: 50,
     machine: keeps(weak => withData(weak, datum => ({ ...datum, repeatMs: never }))),
   },
   {
-    name: 'what others have said is not passed on',
+    name: 'values are not forwarded',
     within: 50,
     ...star,
     machine: selfish,
   },
   {
-    name: 'what is passed on is told as said by who passes it on',
+    name: 'a forwarded value is attributed to its forwarder',
     within: 50,
     ...star,
     machine: hearsSlots((slot, from) => ({ ...slot, writer: from })),
   },
   {
-    name: 'a message counts whenever it comes, in whichever life',
+    name: 'messages are accepted out of order and from any session',
     within: 3000,
     isRare: true,
     ...strict,
@@ -126,7 +126,7 @@ export const weakMutants: readonly WeakMutant[] = [
     }),
   },
   {
-    name: 'the age of what is passed on is not counted',
+    name: 'the age of a forwarded value is ignored',
     within: 3000,
     isRare: true,
     ...strict,
@@ -142,13 +142,13 @@ export const weakMutants: readonly WeakMutant[] = [
     machine: changed({ event: event => ({ ...event, monotonicMs: event.wallMs }) }),
   },
   {
-    name: 'a writer does not look at what others have said',
+    name: 'a writer ignores the timestamps of other writers',
     within: 300,
     about: ['slide'],
     machine: blind,
   },
   {
-    name: 'a new life of a peer is taken for the one before',
+    name: 'a new session of a peer is mistaken for the previous one',
     within: 300,
     machine: keeps((weak, before) => {
       let { peers } = weak
@@ -159,7 +159,7 @@ export const weakMutants: readonly WeakMutant[] = [
     }),
   },
   {
-    name: 'a writer is not told that others know a later stamp, and nothing is forgotten',
+    name: 'a later timestamp is not reported to its writer, and never expires',
     within: 3000,
     isRare: true,
     faults: ['jump', 'crash'],

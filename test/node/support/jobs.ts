@@ -35,14 +35,14 @@ export function resultOf(job: Job): Result {
  * search may take longer again.
  */
 const begins: Readonly<Record<string, number>> = {
-  'an ask for a copy of an earlier epoch is answered': 3100,
-  'an ask of an earlier epoch is answered': 2400,
+  'a quorum request of an earlier epoch is answered': 3100,
+  'a request of an earlier epoch is answered': 2400,
   'strong answers leave before they are on disk': 1300,
-  'a message counts whenever it comes, in whichever life': 1100,
-  'a member accepts from anybody what it holds already': 1000,
+  'messages are accepted out of order and from any session': 1100,
+  'a member accepts an already held value from any peer': 1000,
   'what a peer has joined counts as saved there': 800,
-  'records go before what replaces them is on disk': 600,
-  'a member ignores the numbers that others remember': 600,
+  'records are deleted before their replacement is saved': 600,
+  'a member ignores the write numbers that its peers remember': 600,
   'a member answers a read for a peer from what it holds itself': 500,
 }
 

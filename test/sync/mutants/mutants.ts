@@ -50,8 +50,9 @@ const mutant = (
 
 export const syncMutants: readonly SyncMutant[] = [
   mutant(
-    'lives share a session',
-    'A node draws no new session when it starts, and counts from the beginning: acknowledgements of its last life count in this one.',
+    'restarts share a session',
+    'A node draws no new session when it starts, and counts from the beginning: acknowledgements of its last run ' +
+      'count in this one.',
     { event: (_, event) => (event.kind === 'start' ? { ...event, random: 7, wallMs: 0 } : event) },
     { known: [2726, 2628] },
   ),
@@ -79,7 +80,7 @@ export const syncMutants: readonly SyncMutant[] = [
   ),
   mutant(
     'acknowledged when sent',
-    'The position of a peer moves when something is sent to it. What is on its way is still sent again.',
+    'The position of a peer moves when something is sent to it. Messages in flight are still resent.',
     {
       state: after =>
         withPeers(after, peer => ({
@@ -90,14 +91,14 @@ export const syncMutants: readonly SyncMutant[] = [
     { known: [485, 2405] },
   ),
   mutant(
-    'nothing for who is far behind',
-    'Where the outbox does not reach back, what it has is sent, and the rest never.',
+    'a peer that is far behind never catches up',
+    'Only the outbox is sent, even if it does not reach back far enough.',
     saying('changes', (message, _, effects) => (isFallback(effects) ? undefined : message)),
     { known: [2634, 2531] },
   ),
   mutant(
     'only own changes are passed on',
-    'What came from a peer is joined and not passed on to others.',
+    'The changes of a peer are merged but not forwarded.',
     {
       state: (after, event) =>
         event.kind === 'message' && event.message.kind === 'changes'
@@ -132,7 +133,7 @@ export const syncMutants: readonly SyncMutant[] = [
   ),
   mutant(
     'an acknowledgement of another session counts',
-    'Whichever life it was that had joined it.',
+    'The acknowledging session is not checked.',
     hearing('ack', (ack, state, from) => {
       const life = state.peers.get(from)?.out?.life
       return life === undefined ? ack : { ...ack, session: state.session, by: life }
@@ -143,8 +144,8 @@ export const syncMutants: readonly SyncMutant[] = [
     },
   ),
   mutant(
-    'changes for another life are joined',
-    'An interval that was made for what the last life had seen is joined by this one.',
+    'changes for another session are merged',
+    'An interval tailored to the previous session is merged after a restart.',
     hearing('changes', (changes, state) => ({ ...changes, to: state.session })),
   ),
   mutant(
@@ -158,27 +159,23 @@ export const syncMutants: readonly SyncMutant[] = [
       return [{ wallMs, monotonicMs, random, kind: 'saved', seen: state.replica.seen }]
     },
   }),
-  mutant(
-    'what a peer saved counts for others',
-    'A peer that has saved something tells so, and all are believed to have.',
-    {
-      state: (after, event) => {
-        if (event.kind !== 'message' || !('saved' in event.message)) return after
-        const { saved } = event.message
-        const { rows } = after.matrix
-        return { ...after, matrix: { ...after.matrix, rows: { ids: rows.ids, values: rows.values.map(() => saved) } } }
-      },
+  mutant('the saves of one peer count for all', 'One report of a save is recorded for every peer.', {
+    state: (after, event) => {
+      if (event.kind !== 'message' || !('saved' in event.message)) return after
+      const { saved } = event.message
+      const { rows } = after.matrix
+      return { ...after, matrix: { ...after.matrix, rows: { ids: rows.ids, values: rows.values.map(() => saved) } } }
     },
-  ),
+  }),
   mutant(
     'silent members do not count for stability',
-    'Stable is what those have saved that were heard.',
+    'A change is stable once the active members have saved it.',
     {},
     { also: { stable: ({ sync, epoch }) => stableVector(sync.matrix, { epoch, members: sync.matrix.rows.ids }) } },
   ),
   mutant(
     'seen counts as saved for stability',
-    'Stable is what all members have seen.',
+    'A change is stable once all members have received it.',
     {},
     {
       also: {
@@ -202,8 +199,8 @@ export const syncMutants: readonly SyncMutant[] = [
     },
   ),
   mutant(
-    'a new life of a peer goes unnoticed',
-    'A hello is taken for one of the life that was known.',
+    'the restart of a peer goes unnoticed',
+    'A handshake is attributed to the known session.',
     hearing('hello', (hello, state, from) => ({
       ...hello,
       session: state.peers.get(from)?.out?.life ?? hello.session,
@@ -217,8 +214,8 @@ export const syncMutants: readonly SyncMutant[] = [
       }),
   }),
   mutant(
-    'nothing is sent back, also not to another life',
-    'What came from a peer counts as known to it for ever, though it may have lost it.',
+    'changes are never sent back, even after a restart',
+    'A peer is assumed to keep every change that it sent, although it may have lost some.',
     {
       // With two nodes, assume that the peer still has everything that it once sent.
       state: after => {
@@ -247,7 +244,7 @@ export const syncMutants: readonly SyncMutant[] = [
   ),
   mutant(
     'the outbox is taken to begin at nothing',
-    'What was on disk before this life is taken to be known to everybody.',
+    'All peers are assumed to have the data that was on disk at the start.',
     {
       state: after => {
         const milestones = after.outbox.milestones.map(milestone => ({ ...milestone, before: emptyContext() }))
