@@ -7,7 +7,7 @@
 export { type PortableCodec, portableCodec } from '../replica/portable'
 export type { InitialContent } from '../schema/initial/with-initial'
 export { evolve } from '../schema/migrate/evolve'
-export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../schema/migrate/evolved'
+export type { Evolved, FieldsIn, MappedValue, StepOn, Steps, TypeOfField } from '../schema/migrate/steps'
 export {
   type Added,
   added,

@@ -2,10 +2,9 @@
 import { memoByIdentity } from '../core/base/memo'
 import { type AnyChamp, type Champ, champEach, champGet, champUpdate, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { type Cell, cellReader, cellReplacer } from './cells'
 import { checkedKey, editGrouping, type Grouping, moveRow } from './group-by'
 import { type AnyShow, type Entries, incremental, inputOf, type KeyOfEntries } from './incremental'
-import { eachChange, newSeries, updateResults } from './rows'
+import { type Cell, cellReader, cellReplacer, eachChange, newSeries, updateResults } from './rows'
 
 interface Joined {
   readonly cells: Champ<Scalar, Cell>

@@ -1,9 +1,8 @@
 /** Views that keep the keys of their input: `mapValues` and `filter`. Their results are valid inputs of other views. */
 import { type AnyChamp, type Champ, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { type Cell, cellReader, cellReplacer } from './cells'
 import { type Entries, incremental, perSeries } from './incremental'
-import { newSeries, resultsOf, rowOf, updateResults } from './rows'
+import { type Cell, cellReader, cellReplacer, newSeries, resultsOf, rowOf, updateResults } from './rows'
 
 /**
  * Creates a function that maps the values of a replicated map, and computes each entry when it is first read.

@@ -3,6 +3,7 @@
  *
  * A *row* is what the input's trie stores under a key. `Show` turns it into the value that callbacks receive.
  */
+
 import { type AnyChamp, type Champ, champNode, champUpdate, dataLength, emptyChamp } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
@@ -28,7 +29,7 @@ export function eachChange(
 }
 
 /** Compares the values of two rows. A lazy row that throws counts as changed, and throws again when it is read. */
-export function hasSameValue(show: AnyShow, a: unknown, b: unknown, key: Scalar): boolean {
+function hasSameValue(show: AnyShow, a: unknown, b: unknown, key: Scalar): boolean {
   try {
     return Object.is(show.value(a, key), show.value(b, key))
   } catch {
@@ -107,4 +108,47 @@ const sizeOf = (map: AnyChamp): number => map.size
 /** Starts a series of results. Returns a function that wraps their tries as read-only maps or sets. */
 export function newSeries(isSet: boolean, value: AnyShow['value'] = valueOfRow): (map: AnyChamp) => object {
   return isSet ? setView({ shows }, sizeOf) : mapView({ shows, value }, sizeOf)
+}
+
+/**
+ * A lazily computed row of `mapValues` or `join`. It holds its inputs until its first read. Versions share unchanged
+ * cells.
+ */
+export interface Cell {
+  row: unknown
+  /** The matching row of a join's second input. */
+  match: unknown
+  result: unknown
+}
+
+/** Creates the `Show` that reads cells. If `compute` throws, the next read tries again. */
+export function cellReader(compute: (row: unknown, key: Scalar, match: unknown) => unknown): AnyShow {
+  return {
+    shows: () => true,
+    value(stored, key) {
+      const cell = stored as Cell
+      if (cell.row !== undefined) {
+        cell.result = compute(cell.row, key, cell.match)
+        cell.row = cell.match = undefined
+      }
+      return cell.result
+    },
+  }
+}
+
+/**
+ * Creates the function that replaces the cells of changed rows during one update.
+ *
+ * A view must return the same map if no result changed. So changed rows are computed and compared until one differs.
+ * The remaining ones wait for their first read.
+ */
+export function cellReplacer(
+  reader: AnyShow,
+): (row: unknown, key: Scalar, old: Cell | undefined, match?: unknown) => Cell | undefined {
+  let hasChanged = false
+  return (row, key, old, match) => {
+    const cell = row === undefined ? undefined : { row, match, result: undefined }
+    hasChanged ||= cell === undefined || old === undefined || !hasSameValue(reader, old, cell, key)
+    return hasChanged ? cell : old
+  }
 }

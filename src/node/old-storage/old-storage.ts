@@ -1,8 +1,103 @@
 /**
  * The code that opens the storages of release 0ea9a66 with retired writers. A store loads it on first use.
  */
+
+import { diff } from '../../replica/diff'
+import { decode, encode } from '../../replica/encode'
+import { merge } from '../../replica/merge'
+import { type Delta, deltaOf } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { lifeIn, persist, setTimer } from '../effects'
+import { unite } from '../field-set'
+import type { NodeStart } from '../node-event'
+import type { DataClass } from '../node-message'
+import { isConfirmedSynced } from '../outbox/queries'
+import { isFollowing } from '../outbox/roles'
+import type { StepContext } from '../part'
+import { keepOwn, write } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
+import type { Aside } from '../replicated/disk'
+import { noLimits, numbersOf } from '../replicated/load'
+import { fieldsOf, lacksOf } from '../replicated/partial-state'
 import type { OldStorage } from '../replicated/peers'
-import { loadAside, mergeAside, setAside } from './aside'
-import { restoreWriters } from './retired-writers'
+import { withFieldsOf } from '../replicated/without-fields'
+import { schemasOf } from '../schema/state'
+import { readBlobs, readText, withBlobs } from '../wire/blobs'
+import { unlessDamaged } from '../wire/members-codec'
+import { editionOf } from './edition'
+import { restoreWriters, withoutEdition } from './retired-writers'
+
+// A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If their
+// editions differ (`edition.ts`), the merge is deferred until the store has received the retired writers. Meanwhile the
+// data is saved under `<class>/aside/<number>`.
+
+const retryMs = 2000
+
+function setAside(
+  context: StepContext,
+  { of, type, isVolatile }: ClassSettings,
+  version: Delta<AnyCrdt>,
+  lacks: readonly string[],
+): void {
+  const number = lifeIn(context.moment)
+  const record = withBlobs(to => {
+    to.head.list(lacks, name => to.head.value(name))
+    to.blob(encode(type, version))
+  })
+  if (!isVolatile) persist(context, `${of}/aside/${number}`, record)
+  keep(context, of, [...context[of].aside, { number, version, lacks }])
+}
+
+function keep(context: StepContext, of: DataClass, aside: readonly Aside[]): void {
+  context[of] = { ...context[of], aside }
+  if (aside.length > 0) setTimer(context, [of, 'aside'], retryMs)
+}
+
+/** Loads the merges that an earlier start deferred. An unreadable record stays on disk. */
+function loadAside(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
+  const read = (number: number): Aside =>
+    readBlobs(records.get(`${of}/aside/${number}`) as Uint8Array, noLimits, from => ({
+      number,
+      lacks: from.head.list(() => readText(from)),
+      version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
+    }))
+  const numbers = numbersOf(`${of}/aside/`, [...records.keys()])
+  keep(
+    context,
+    of,
+    numbers.flatMap(number => unlessDamaged(context, `${of}/aside/${number}`, () => read(number)) ?? []),
+  )
+}
+
+/**
+ * Merges the versions like imports, once the store has all that its server has. A record is deleted when the result is
+ * saved.
+ */
+function mergeAside(context: StepContext, settings: ClassSettings): void {
+  const { of, type } = settings
+  const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))
+  const stays = ({ number, version, lacks }: Aside): boolean => {
+    const { replica } = context[of].sync
+    const edition = editionOf(replica.seen)
+    if (!isReady || (edition !== '' && edition !== editionOf(version.seen))) return true
+    const all = merge(type, deltaOf(replica), edition === '' ? withoutEdition(type, version) : version)
+    // A field that the version lacked must not look as if its content was removed.
+    const state = withFieldsOf(
+      type,
+      all.state,
+      replica.state,
+      unite(fieldsOf(context, settings, lacks), lacksOf(context, settings)),
+    )
+    const delta = diff(type, { ...all, state }, replica)
+    const next = merge(type, replica, delta)
+    if (next !== replica) keepOwn(context, settings, next, delta)
+    // Delete the record in the same write, so that changes which the server rejects are not sent again.
+    if (context[of].disk.writing ?? context.outbox[of].disk.writing) return true
+    write(context, settings)
+    persist(context, `${of}/aside/${number}`, undefined)
+    return false
+  }
+  keep(context, of, context[of].aside.filter(stays))
+}
 
 export const oldStorage: OldStorage = { restoreWriters, loadAside, setAside, mergeAside }

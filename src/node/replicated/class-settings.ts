@@ -1,11 +1,56 @@
-/** The settings of one class of data: all eventual fields, or all causal fields. */
+/** The settings of one class of data (all eventual or all causal fields), and its use of the change filter. */
 
+import { show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
+import { once } from '../../core/base/memo'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
 import type { DataClass } from '../node-message'
-import type { Rejection } from '../sync/rejection'
+import type { StepContext } from '../part'
+import { bytesOf } from '../sync/item-size'
+import type { Rejected, Rejection } from '../sync/rejection'
 import type { SyncMachine, SyncOptions, Versions } from '../sync/sync'
-import type { judge, reportRejection } from './judge'
+
+const smallBytes = 1024
+
+/** Returns the reason and the fields at fault, or undefined if the change is allowed. */
+export function judge(
+  filter: ChangeFilter,
+  of: DataClass,
+  type: AnyCrdt,
+  from: string,
+  { before, after }: Versions<AnyCrdt>,
+  delta?: Delta<AnyCrdt>,
+): Rejection | undefined {
+  // Measuring memory takes longer than a keystroke, so small changes use a fixed estimate.
+  const growth = (): number =>
+    delta && bytesOf(type, delta.state) < smallBytes ? smallBytes : heapSize(after.state) - heapSize(before.state)
+  const change = Object.assign(incomingOf(of, from, type, before, after, delta), { growth })
+  const reason = filter(change)
+  if (reason === undefined) return undefined
+  // Most callers only search for the first rejected change, and need no fields.
+  const data = once(() => {
+    // If the sender could have made these changes itself, a writer is at fault and not a field.
+    if (change.writers.length > 1 && filter({ ...change, writers: [from] }) === undefined) return []
+    // Usually one of several fields is the reason.
+    const rejected = change.data.filter(name => change.data.length > 1 && filter(onlyOf(change, name)) !== undefined)
+    return rejected.length === 0 ? change.data : rejected
+  })
+  return {
+    reason,
+    get data() {
+      return data()
+    },
+  }
+}
+
+export function reportRejection(context: StepContext, of: DataClass, { from, reason }: Rejected): void {
+  const text =
+    `Store: ${show(from)} has rejected a change that is final here, so it receives no more ${of} data until it ` +
+    `reconnects. ${reason} Give both stores the same rules, limits and time.`
+  context.effects.push({ kind: 'error', text })
+}
 
 export interface ClassSettings {
   readonly of: DataClass

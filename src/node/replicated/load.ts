@@ -12,7 +12,7 @@ import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta } from '../../replica/replica'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
-import type { ClassDisk, DiskRecord } from './class-state'
+import type { ClassDisk, DiskRecord } from './disk'
 import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './disk'
 
 /** A start that finds more records than this writes the whole state as one. */

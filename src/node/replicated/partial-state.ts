@@ -11,7 +11,7 @@ import type { DataClass } from '../node-message'
 import type { OutboxState } from '../outbox/state'
 import type { PeerKnowledge, SyncMachine, SyncView } from '../sync/sync'
 import { none } from '../sync/sync-state'
-import type { ClassState } from './class-state'
+import type { ClassState } from './disk'
 
 /** Lists of fields may hold rules (`field-set.ts`). */
 export interface PartialState {

@@ -8,16 +8,18 @@
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
+import { memoByIdentity } from '../../core/base/memo'
 import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
+import { type Brief, briefOf } from './brief'
 import { isFarBehind } from './catch-up'
 import type { Receiver, Step } from './extensions'
-import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
-import { isByWriter, type Payload, payloadOf } from './payload'
+import { type Interval, type OutboxEntry, outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
 import { activePeer, editPeer, spacingMs } from './step'
 import {
   acknowledge,
   bytesInFlight,
+  type Flight,
   flightOf,
   type OutStream,
   type SharedFlight,
@@ -25,7 +27,55 @@ import {
   seenWith,
 } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
-import type { Peer } from './sync-state'
+import type { Lacking, Peer } from './sync-state'
+
+/** The content of a `changes` message. */
+interface Payload {
+  readonly flight: Flight
+  /** Undefined if the delta must be sent in fragments. */
+  readonly bytes: Uint8Array | undefined
+  readonly brief: Brief | undefined
+  readonly delta: Lacking['delta']
+  /** True if no delta was omitted because the recipient has it. */
+  readonly isWhole: boolean
+}
+
+/**
+ * Returns true if each writer's changes go in separate messages. A server may reject one of them, and a peer that
+ * discards a change discards its whole message.
+ */
+export function isByWriter({ options }: Step, { role }: Peer): boolean {
+  return role === 'server' || (role === undefined && options.judge === undefined)
+}
+
+/** Peers that get the same interval share its compact encoding. */
+const briefIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity(({ delta }: Interval<AnyCrdt>) => briefOf(type, delta)),
+)
+
+/** Encodes the changes that a recipient lacks, from an outbox position on. */
+export function payloadOf(
+  { options, state }: Step,
+  first: number,
+  reader: Reader,
+  isOfOne = false,
+  bytesMax = options.windowBytes,
+): Payload | undefined {
+  const { type, isReliable, windowBytes, messageBytes } = options
+  const [interval, outbox] = outboxInterval(type, state.outbox, first, reader, bytesMax, isOfOne)
+  state.outbox = outbox
+  if (interval === undefined) return undefined
+  const { delta, upTo, isWhole } = interval
+  const bytes = interval.bytes && interval.bytes.length > messageBytes ? undefined : interval.bytes
+  const { seen } = delta
+  const flight = {
+    upTo,
+    bytes: bytes?.length ?? windowBytes,
+    seen,
+    after: upTo === outboxEnd(outbox) ? state.replica.seen : seen,
+  }
+  return { flight, bytes, brief: isReliable ? briefIn(type)(interval) : undefined, delta, isWhole }
+}
 
 /** With more deltas than this, each peer gets its own message. */
 const entriesMax = 64

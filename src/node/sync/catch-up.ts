@@ -16,8 +16,7 @@ import { isLarge, isLong, noBytes } from './item-size'
 import { outboxEnd, outboxFirst } from './outbox'
 import { note, scheduleBatch, send } from './step'
 import { addFlight, flightOf, type OutStream } from './stream'
-import type { Peer } from './sync-state'
-import type { Lacking, Snapshot } from './transfer'
+import type { Lacking, Peer, Snapshot } from './sync-state'
 
 /** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
 export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {

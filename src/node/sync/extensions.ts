@@ -10,13 +10,11 @@ import type { CausalContext } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Inbox } from './inbox'
 import type { OutboxEntry } from './outbox'
-import type { Draft, OutStream } from './stream'
+import type { Draft, Inbox, OutStream } from './stream'
 import type { SyncEffect, SyncEvent, SyncOptions } from './sync'
 import type { MessageOf, SyncMessage, SyncSession } from './sync-message'
-import type { Peer, SyncState } from './sync-state'
-import type { FragmentTransfer, Lacking } from './transfer'
+import type { FragmentTransfer, Lacking, Peer, SyncState } from './sync-state'
 
 export type EventOf<Kind extends SyncEvent<AnyCrdt>['kind']> = Extract<SyncEvent<AnyCrdt>, { readonly kind: Kind }>
 

@@ -1,11 +1,10 @@
 /** Receives the intervals of a peer's outbox that arrive in order. */
 import type { AnyCrdt } from '../../types/contract'
-import { scheduleAck } from './acks'
 import { applyBytes } from './apply-delta'
 import type { Sender, Step } from './extensions'
-import { restartHandshake, sendHandshake } from './handshake'
-import { advanced, emptyInbox } from './inbox'
+import { restartHandshake, scheduleAck, sendHandshake } from './handshake'
 import { activePeer } from './step'
+import { advanced, emptyInbox } from './stream'
 import type { MessageOf } from './sync-message'
 import type { Peer, SyncState } from './sync-state'
 

@@ -4,11 +4,10 @@
  */
 
 import type { AnyCrdt } from '../../types/contract'
-import { broadcast } from './broadcast'
+import { broadcast, isByWriter, payloadOf } from './broadcast'
 import { catchUp, isFarBehind, startFragments } from './catch-up'
 import type { Receiver, Step } from './extensions'
 import { outboxEnd } from './outbox'
-import { isByWriter, payloadOf } from './payload'
 import { editPeer, scheduleBatch, send, spacingMs } from './step'
 import { addFlight, bytesInFlight } from './stream'
 import type { Peer, SyncState } from './sync-state'

@@ -6,18 +6,146 @@
  * (`node/outbox/`).
  */
 
-import { emptyContext } from '../../clocks/causal-context'
+import { type CausalContext, emptyContext, versionOf } from '../../clocks/causal-context'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { getOf, setOf } from '../../clocks/replica-map'
+import { versionLeq } from '../../clocks/version-vector'
 import { type Delta, deltaOf, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { addAuthors, announceSaved } from './authors'
-import { detach, receiveSharedAck, rejoin } from './broadcast'
+import { detach, receiveSharedAck, rejoin, waitingSince } from './broadcast'
 import type { EventOf, Receiver, SendingExtension, Step } from './extensions'
+import { plainClientFactor, quietMs, scheduleAckAt, sendHandshake } from './handshake'
 import { nonEmptyLeaves } from './leaf-fields'
 import { emptyOutbox, exceedsMemory, outboxEnd, outboxFirst, outboxPosition, outboxPush } from './outbox'
-import { scheduleRetry, setTick, tick } from './retries'
 import { sendOrBatch, sendTo, sendToAll } from './send'
-import { editPeer, isMember, scheduleBatch } from './step'
-import { acknowledge, seenWith } from './stream'
+import { editPeer, isMember, note, scheduleBatch, setTimer } from './step'
+import { acknowledge, rewind, seenWith } from './stream'
+import { none, type Peer } from './sync-state'
+
+// Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other
+// clients are spared.
+
+/** Schedules acknowledgements for the peers that wait to learn what is saved here. */
+function announceSaved(step: Step): void {
+  const { state, options } = step
+  const { members, authors, authorsBefore, peers, saved } = state
+  if (options.isReliable && !isMember(step)) return
+  // A server always stays in the list: even as a non-member, it forwards all reports to its own clients.
+  state.authors = authors.filter(name => peers.get(name)?.role === 'server')
+  state.authorsBefore = versionLeq(versionOf(state.replica.seen), saved) ? none : authors
+  for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
+    const peer = peers.get(name)
+    if (peer === undefined || peer.isLost || peer.announcedSaved === saved) continue
+    scheduleAckAt(step, editPeer(step, name), Math.min(peer.ackDueMs, step.nowMs + options.batchMs))
+  }
+}
+
+function mayWait({ state }: Step, name: string): boolean {
+  const { id, seen } = state.replica
+  const role = state.peers.get(name)?.role
+  const made = role === 'client' ? getOf(versionOf(seen), id) : undefined
+  return role === 'server' || !versionLeq(versionOf(seen), made ? setOf(state.saved, id, made) : state.saved)
+}
+
+/**
+ * Adds the sender and the writers of some changes to the peers that wait for a save. A writer counts because it may
+ * have reconnected here from the server that forwards its changes.
+ *
+ * Without `seen`, it adds the receiver of a handshake if that may be the source of unsaved changes. A client is never
+ * the source of this node's own changes.
+ */
+function addAuthors(step: Step, name: string, seen?: CausalContext): void {
+  const { state } = step
+  const { authors, peers } = state
+  if (!isMember(step) || (seen === undefined && !mayWait(step, name))) return
+  const names = [name, ...(seen?.ids ?? none).map(id => replicaIdParts(id).name)]
+  const more = names.filter(each => peers.has(each) && !authors.includes(each))
+  if (more.length > 0) state.authors = [...authors, ...more]
+}
+
+/** The limit of the exponential backoff. */
+const doublingsMax = 5
+
+/** A peer that is not a member is forgotten after this many unanswered handshakes. */
+const hellosMax = 12
+
+/** Sends the heartbeats and retries that are due, and sets the timer again. */
+function tick(step: Step): void {
+  const { state, nowMs } = step
+  state.tickMs = Infinity
+  for (const name of state.peers.keys()) {
+    const peer = state.peers.get(name) as Peer
+    if (peer.isLost) continue
+    if (peer.unanswered > hellosMax && !isMember(step, name)) state.peers = state.peers.without(name)
+    else {
+      if (retryDue(step, peer) <= nowMs) retry(step, name)
+      if (helloDue(step, peer) <= nowMs) sendHandshake(step, name)
+    }
+  }
+  setTick(step)
+}
+
+/**
+ * Sets the timer if a step sent something that may need a retry. O(1): peers are examined only when the timer fires.
+ */
+function scheduleRetry(step: Step): void {
+  const { options, state, effects } = step
+  const dueMs = step.nowMs + Math.min(options.retryMs, options.heartbeatMs)
+  if (state.tickMs <= dueMs) return
+  if (effects.some(effect => effect.kind === 'broadcast' || (effect.kind === 'send' && effect.message.kind !== 'ack')))
+    setTick(step, dueMs)
+}
+
+/** Sets the timer, unless it fires earlier. */
+function setTick(step: Step, dueMs = firstDue(step)): void {
+  if (dueMs >= step.state.tickMs) return
+  step.state.tickMs = dueMs
+  setTimer(step, 'tick', Math.max(1, dueMs - step.nowMs))
+}
+
+/** Resends everything in flight to a peer as one message. */
+function retry(step: Step, name: string): void {
+  detach(step, name)
+  const { out } = editPeer(step, name) as Receiver
+  rewind(out)
+  out.retries++
+  note(step, 'sent again')
+  sendTo(step, name)
+}
+
+function firstDue(step: Step): number {
+  const { peers } = step.state
+  let dueMs = Infinity
+  for (const name of peers.keys()) {
+    const peer = peers.get(name) as Peer
+    if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(step, peer), retryDue(step, peer))
+  }
+  return dueMs
+}
+
+function helloDue({ options }: Step, { helloMs, unanswered }: Peer): number {
+  const { isReliable, heartbeatMs, retryMs } = options
+  // A reliable connection loses no handshake, so it needs no retry.
+  const waitMs =
+    unanswered === 0 || isReliable
+      ? heartbeatMs
+      : Math.min(retryMs * doubled(unanswered), heartbeatMs * doubled(doublingsMax))
+  return helloMs + waitMs
+}
+
+function retryDue({ options: { retryMs, ackMs, isReliable }, state: { shared } }: Step, { out, role }: Peer): number {
+  // A client postpones its acknowledgement while more changes arrive.
+  const lateMs = isReliable && role === 'client' ? Math.max(0, plainClientFactor * ackMs - quietMs) : 0
+  const ackDueMs = (sinceMs: number, sentMs: number): number => Math.max(sinceMs, Math.min(sinceMs + lateMs, sentMs))
+  if (out?.isInStep) return ackDueMs(waitingSince(out, shared), shared.sentMs) + retryMs
+  // Under backpressure, the messages are still queued and not lost.
+  if (out === undefined || out.isSlow || out.flights.length === 0) return Infinity
+  return ackDueMs(out.sinceMs, out.sentMs) + retryMs * doubled(out.retries)
+}
+
+function doubled(times: number): number {
+  return 1 << Math.min(times, doublingsMax)
+}
 
 export const sending: SendingExtension = {
   run(step, event, handle) {

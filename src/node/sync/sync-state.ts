@@ -2,22 +2,100 @@
  * The state of a sync machine.
  */
 
-import { emptyContext } from '../../clocks/causal-context'
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { matrixClock } from '../../clocks/matrix-clock'
 import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
-import type { OrderedMap } from '../../core/collections/ordered-map'
-import { orderedMap } from '../../core/collections/ordered-map'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Inbox } from './inbox'
+import type { Assembly, Fragments, PartialFragment, Sending } from './fragments/fragment'
 import type { Outbox } from './outbox'
+import type { RangeAsker } from './ranges/range-comparison'
 import type { Barred, Copied } from './rejection'
-import type { OutStream, SharedStream } from './stream'
-import { copyStream, type Draft } from './stream'
+import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
 import type { PeerKnowledge, SyncView } from './sync'
-import type { SyncSession } from './sync-message'
-import type { IncomingTransfer, LastTransfer, Query, Snapshot, Transfer } from './transfer'
+import type { MessageOf, SyncSession } from './sync-message'
+
+// A transfer serves a peer that the outbox cannot bring up to date.
+// Each belongs to one session of the peer. It may be dropped at any time, and then restarts.
+
+/** A running transfer to a peer's current session. The handshake of a new session drops it. */
+type Transfer =
+  /** A version is being sent in fragments. */
+  | {
+      readonly kind: 'fragments'
+      readonly upTo: number
+      /** The causal context of the version. */
+      readonly seen: CausalContext
+      /** The cursor before each fragment made so far, and before the next one. */
+      readonly starts: readonly Fragments<AnyCrdt>[]
+      /** The total number of fragments, known once the last one was made. */
+      readonly count: number | undefined
+      readonly had: number
+      readonly sent: number
+      /** The number of the last resent fragment. */
+      readonly again: number
+      /** True for a single large change, which newer changes may overtake. */
+      readonly isChange: boolean
+      /** The fragment that is sent in parts; no other follows before the peer has it. */
+      readonly sending: Sending | undefined
+    }
+  /** A range comparison is looking for the difference. */
+  | { readonly kind: 'ranges'; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }
+  /** The comparison has found the peer's version, and the difference is being sent. */
+  | { readonly kind: 'found'; readonly theirs: Delta<AnyCrdt> }
+
+/**
+ * The last version sent in fragments. A peer assembles all fragments with the same session and `upTo`, so a restarted
+ * transfer must send this version again.
+ */
+interface LastTransfer {
+  readonly life: SyncSession
+  readonly upTo: number
+  readonly fragments: Fragments<AnyCrdt>
+}
+
+/** The whole state at a position of the outbox. */
+export interface Snapshot<T extends AnyCrdt> {
+  readonly upTo: number
+  readonly delta: Delta<T>
+  /** Undefined if it goes in fragments. */
+  readonly bytes: Uint8Array | undefined
+  /** Its latest recipient. */
+  readonly last: string
+}
+
+/** A transfer in fragments from a peer. */
+export interface IncomingTransfer {
+  readonly life: SyncSession
+  readonly upTo: number
+  readonly assembly: Assembly<AnyCrdt>
+  /** The fragment that comes in parts. */
+  readonly partial: PartialFragment | undefined
+}
+
+/** A comparison that a peer has started, with the version that answers it. */
+interface Query {
+  readonly life: SyncSession
+  readonly begun: number
+  readonly version: Delta<AnyCrdt>
+  /** Further queries are expected until this time, so we start no comparison ourselves. */
+  readonly untilMs: number
+  /** The query that waits until the fingerprints are computed. */
+  readonly ask: MessageOf<'ask'> | undefined
+}
+
+/** A delta with everything that a peer lacks before a position of the outbox. */
+export interface Lacking {
+  readonly upTo: number
+  readonly delta: Delta<AnyCrdt>
+  /** True for a single large change, if the peer has all earlier ones. */
+  readonly isChange?: boolean
+}
+
+/** A running transfer in fragments. */
+export type FragmentTransfer = Extract<Transfer, { kind: 'fragments' }>
 
 /** The knowledge about a peer, and the streams to and from it. */
 export interface Peer extends PeerKnowledge {

@@ -2,17 +2,48 @@
  * The lenses that convert values: `mapped` for registers, and `retyped` between any two types.
  */
 
+import { emptyContext } from '../../clocks/causal-context'
+import { replicaId } from '../../clocks/replica-id'
 import { checkValue } from '../../codec/check-value'
 import { isDate } from '../../codec/date-values'
 import { frozenMap } from '../../codec/frozen-map'
 import { isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { type AnyCrdt, type Contribution, type Scope, shownType } from '../../types/contract'
+import { facetsOf } from '../../types/facets'
 import { layoutOf, outlineOf } from '../../types/layout'
 import { memoIfObject } from '../../views/view'
 import { copyInstead, impossible, lensType, messageOf, orElse, storedType } from './lens'
-import { assign, scratchScope } from './scratch'
 import type { Conversion } from './steps'
+
+/** Edits a scope until it shows a plain value. */
+function assign(type: AnyCrdt, scope: Scope<unknown>, value: unknown): void {
+  facetsOf(type).reconcile(scope, value, () => undefined)
+}
+
+/** Returns the scope of an empty scratch value. Its mutators work as usual, but nothing is stored or sent. */
+function scratchScope(type: AnyCrdt): Scope<unknown> {
+  const writer = replicaId('scratch')
+  let state: unknown = type.bottom
+  let seen = emptyContext()
+  let last = 0
+  return {
+    writer,
+    stamp: 1,
+    read: () => state,
+    peek: () => state,
+    take(count = 1) {
+      last += count
+      return last - count + 1
+    },
+    emit(delta, next) {
+      state = next ?? type.join(state, delta, seen, emptyContext(), null)
+      if (last > 0) seen = { ids: [writer], values: [[1, last]] }
+    },
+    owner: () => null,
+    needsDelta: () => true,
+  }
+}
 
 type AnyConversion = Conversion<unknown, unknown>
 

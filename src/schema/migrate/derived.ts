@@ -8,8 +8,8 @@ import { valuesEqual } from '../../codec/value'
 import { type AnyCrdt, emitClear } from '../../types/contract'
 import { refuse, storedValue } from '../../types/plain'
 import { memoIfObject } from '../../views/view'
+import type { Slot, TypedState } from './lens'
 import { impossible, lensType, orElse, withSurface } from './lens'
-import type { Slot, TypedState } from './record'
 
 /** Returns the parts of a slot whose default is `initial` of its sources. */
 export function derivedSlot(

@@ -10,11 +10,9 @@ import { show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { Guaranteed } from '../catalog'
 import { classOf, type Migrating, type Migration, type Schema } from '../schema'
-import { applySteps, checkNames, evolvedType, isDeclaration, isType } from './apply-steps'
-import type { Evolved, FieldsIn, Steps } from './evolved'
-import { homeOf, needsOrder } from './guarantee'
-import { impossible, messageOf, storedType } from './lens'
-import { recordLens, type Slot, valueIn } from './record'
+import { applySteps, checkNames, evolvedType, homeOf, isDeclaration, isType, needsOrder } from './apply-steps'
+import { impossible, messageOf, recordLens, type Slot, storedType, valueIn } from './lens'
+import type { Evolved, FieldsIn, Steps } from './steps'
 
 /** The metadata that one call of `evolve` adds to a schema. */
 interface Note extends Migrating {

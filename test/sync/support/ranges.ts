@@ -2,15 +2,15 @@
 
 import type { AnyCrdt, Delta } from 'meldkit'
 import { encodeHead } from '../../../src/node/sync/fragments/fragment'
-import { answerRanges } from '../../../src/node/sync/ranges/range-answer'
 import {
+  answerRanges,
   askRanges,
   isAsking,
   type RangeAsker,
   rangeAsker,
   reconciled,
   withAnswer,
-} from '../../../src/node/sync/ranges/range-asker'
+} from '../../../src/node/sync/ranges/range-comparison'
 
 export interface Found<T extends AnyCrdt> {
   /** The reconstructed version, if the comparison succeeded. */

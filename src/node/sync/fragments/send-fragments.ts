@@ -11,9 +11,8 @@ import { outboxEnd } from '../outbox'
 import { note, send } from '../step'
 import { addFlight, type Draft, flightOf, restartWait } from '../stream'
 import type { MessageOf } from '../sync-message'
-import type { FragmentTransfer, Lacking } from '../transfer'
-import { encodeHead, type Fragments, fragmentsOf, nextFragment } from './fragment'
-import { partsAfter, partsOf } from './part'
+import type { FragmentTransfer, Lacking } from '../sync-state'
+import { encodeHead, type Fragments, fragmentsOf, nextFragment, partsAfter, partsOf } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6

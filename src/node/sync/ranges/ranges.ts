@@ -20,8 +20,7 @@ import { activePeer, editPeer, note, send, setTimer, streamOf } from '../step'
 import { addFlight, flightOf, restartWait, rewind } from '../stream'
 import type { MessageOf } from '../sync-message'
 import { warmFingerprints } from './fingerprint'
-import { answerRanges } from './range-answer'
-import { askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-asker'
+import { answerRanges, askRanges, isAsking, rangeAsker, reconciled, withAnswer } from './range-comparison'
 
 export const ranges: RangesExtension = {
   compare,

@@ -1,34 +1,124 @@
-/**
- * The querying side of a range comparison, as an immutable value.
- *
- * It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its
- * own. The exact difference in each direction is then an ordinary delta.
- *
- * Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023), with three differences. Ranges are hash prefixes,
- * because both sides already have that tree. Only one side keeps state. Answers carry entries, so a removal follows
- * from the causal context, not from absence.
- */
+/** Both sides of a range comparison, as pure functions. `ranges.ts` runs them over a connection. */
 
 import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import type { Limits } from '../../../codec/format'
-import { type AnyChamp, champDelete, champEntries, champSet } from '../../../core/collections/champ'
+import { type AnyChamp, champDelete, champEntries, champOf, champSet } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, makeDelta } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
-import { type Place, placesOf, withPlace } from '../leaf-fields'
+import { nonEmptyLeaves, type Place, placeId, placesOf, withPlace } from '../leaf-fields'
 import {
   childrenOf,
   eachDifferentChild,
   type Fingerprint,
+  type Fingerprinter,
   fingerprinterOf,
   formOf,
   listMax,
   printOf,
   samePrint,
 } from './fingerprint'
-import { type AnsweredRange, type AskedRange, decodeAnswer, encodeAsk, type Prefix } from './range-codec'
+import {
+  type AnsweredRange,
+  type AnswerWriter,
+  type AskedRange,
+  answerWriter,
+  decodeAnswer,
+  decodeAsk,
+  encodeAsk,
+  type Listed,
+  type Prefix,
+  type UnknownRange,
+} from './range-codec'
+
+// Answers range queries. An answer depends only on a version and the query.
+//
+// The caller must answer all queries of one comparison from the same version.
+
+/** This many entries are sent directly, without a further comparison. */
+const sendDirectlyMax = 4
+/** An answer ends after the range that takes it over this size. */
+const answerBytesMax = 32 * 1024
+
+/**
+ * Answers an encoded query. O(ranges) once the version's fingerprints are cached, see `warmFingerprints`.
+ *
+ * @throws DecodeError as `decode`.
+ */
+export function answerRanges<T extends AnyCrdt>(
+  type: T,
+  version: Delta<T>,
+  ask: Uint8Array,
+  limits: Limits = {},
+): Uint8Array {
+  const { isFirst, isNamed, ranges } = decodeAsk(type, ask, limits, version.state)
+  const answer = answerWriter(type, printOf(type, version.state, isNamed), version.ahead, isNamed)
+  if (isFirst) addUnasked(type, version.state, ranges, answer)
+  let done = 0
+  for (const range of ranges) {
+    if (range.place === undefined) answer.add(range)
+    else answerRange(range, range.place.get(version.state), answer)
+    done++
+    if (answer.size() > answerBytesMax) break
+  }
+  return answer.end(done)
+}
+
+/**
+ * Lists the non-empty fields that the first query omits. The peer has another schema, or more fields than one query
+ * holds.
+ */
+function addUnasked(
+  type: AnyCrdt,
+  state: unknown,
+  ranges: readonly (AskedRange | UnknownRange)[],
+  answer: AnswerWriter,
+): void {
+  const asked = new Set(ranges.map(({ place }) => place && placeId(place)))
+  for (const place of nonEmptyLeaves(type, state))
+    if (!asked.has(placeId(place))) answer.add({ place, prefix: [], holds: { kind: 'want' } })
+}
+
+function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answer: AnswerWriter): void {
+  const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
+  const add = (content: AnsweredRange['holds'], at = prefix): void => answer.add({ place, prefix: at, holds: content })
+  if (!place.type.isKeyed) {
+    const { length, 0: theirs } = holds.prints
+    const isSame = state === place.type.bottom ? length === 0 : length === 1 && samePrint(prints.whole(state), theirs)
+    if (!isSame) add({ kind: 'all', state })
+    return
+  }
+  const node = champUnder(state as AnyChamp, prefix)
+  if (holds.kind === 'children')
+    eachDifferentChild(prints, node, prefix, holds, (under, child) => {
+      if (child.size <= sendDirectlyMax) add({ kind: 'all', state: champOf(champEntries(child)) }, under)
+      else add(child.size <= listMax ? { kind: 'want' } : childrenOf(prints, child, under.length), under)
+    })
+  // This replica has far more entries than the peer listed, so narrow down by subranges.
+  else if (node.size > 2 * listMax) add(childrenOf(prints, node, prefix.length))
+  else {
+    const changes = compareEntries(prints, node, holds)
+    if (changes.lacks.length + changes.state.size > 0) add(changes)
+  }
+}
+
+function compareEntries({ entry }: Fingerprinter, node: AnyChamp, { prints }: Listed) {
+  const nameOf = ({ low, high }: Fingerprint): string => `${low} ${high}`
+  const lacks = new Map(prints.map((print, i) => [nameOf(print), i]))
+  const extra = [...champEntries(node)].filter(([key, value]) => !lacks.delete(nameOf(entry(key, value))))
+  return { kind: 'changes', lacks: [...lacks.values()], state: champOf(extra) } as const
+}
+
+// The querying side of a range comparison, as an immutable value.
+//
+// It sends fingerprints of ranges and narrows down those that differ, until it can rebuild the peer's version from its
+// own. The exact difference in each direction is then an ordinary delta.
+//
+// Source: Meyer, "Range-Based Set Reconciliation" (SRDS 2023), with three differences. Ranges are hash prefixes,
+// because both sides already have that tree. Only one side keeps state. Answers carry entries, so a removal follows
+// from the causal context, not from absence.
 
 /** The maximum number of ranges in one query. */
 const rangesMax = 64
