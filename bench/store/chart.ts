@@ -52,7 +52,7 @@ interface Frame {
   readonly style: string
 }
 
-const curveStyle = (colour: string, i: number): string =>
+const colourStyle = (colour: string, i: number): string =>
   `.curve${i} path { stroke: ${colour}; } .curve${i} .mark { fill: ${colour}; stroke: var(--paper); }`
 
 /** A picture with its own background, in light and dark. */
@@ -128,5 +128,5 @@ text { font: 12px ui-sans-serif, system-ui, sans-serif; fill: var(--soft); }
 const curveStyle = `.thin { stroke-width: 1.2; fill: none; stroke-dasharray: 4 3; }
 .bold { stroke-width: 2.4; fill: none; }
 .mark { stroke: var(--paper); }
-${colours.map(curveStyle).join('\n')}
+${colours.map(colourStyle).join('\n')}
 `
