@@ -120,18 +120,19 @@ function allDisjoint(a: CausalContext, b: CausalContext): boolean {
 export function subtractContexts(a: CausalContext, b: CausalContext): CausalContext {
   const count = countReplicas(a)
   if (count === 0) return a
-  if (countReplicas(b) * muchSmaller < count)
-    return changeReplicas(a, b, (runs, others) => {
-      const rest = subtractRuns(runs, others)
-      return rest.length === 0 ? undefined : rest
-    })
+  if (countReplicas(b) * muchSmaller < count) return changeReplicas(a, b, remainingRuns)
   let isSame = true
   const left = mapDifferentReplicas(a, b, (runs, others = []) => {
-    const rest = subtractRuns(runs, others)
+    const rest = remainingRuns(runs, others)
     if (rest !== runs) isSame = false
-    return rest.length === 0 ? undefined : rest
+    return rest
   })
   return isSame && countReplicas(left) === count ? a : left
+}
+
+function remainingRuns(runs: Runs, removed: Runs): Runs | undefined {
+  const rest = subtractRuns(runs, removed)
+  return rest.length === 0 ? undefined : rest
 }
 
 /**
@@ -232,12 +233,16 @@ function uniteAllRuns(a: Runs, b: Runs): Runs {
     const fromA = j === b.length || (i < a.length && (a[i] as number) <= (b[j] as number))
     const from = (fromA ? a[i++] : b[j++]) as number
     const to = (fromA ? a[i++] : b[j++]) as number
-    const last = out.length - 1
-    // Merge runs that overlap or touch.
-    if (last > 0 && from <= (out[last] as number) + 1) out[last] = Math.max(to, out[last] as number)
-    else out.push(from, to)
+    pushRun(out, from, to)
   }
   return sameRuns(out, a) ? a : sameRuns(out, b) ? b : out
+}
+
+/** Appends a range, or extends the last run if the two overlap or touch. */
+function pushRun(runs: number[], from: number, to: number): void {
+  const last = runs.length - 1
+  if (last > 0 && from <= (runs[last] as number) + 1) runs[last] = Math.max(to, runs[last] as number)
+  else runs.push(from, to)
 }
 
 function sameRuns(a: Runs, b: Runs): boolean {
@@ -320,10 +325,7 @@ export function contextOfDots(dots: CollectedDots): CausalContext {
       ids.push(id)
       values.push([])
     }
-    const runs = values.at(-1) as number[]
-    const last = runs.length - 1
-    if (last > 0 && counter <= (runs[last] as number) + 1) runs[last] = Math.max(to, runs[last] as number)
-    else runs.push(counter, to)
+    pushRun(values.at(-1) as number[], counter, to)
   }
   return sortedReplicaMap(ids, values)
 }

@@ -43,7 +43,8 @@ export function dot(id: string, counter: number): Dot {
     isCounter(counter),
     'argument',
     () =>
-      `Dot counter must be an integer from 1 to 2^50 - 1, got ${show(counter)}. Counters start at 1; 0 means nothing seen.`,
+      `Dot counter must be an integer from 1 to 2^50 - 1, got ${show(counter)}. ` +
+      'Counters start at 1; 0 means nothing seen.',
   )
   return { id: replicaId(id), counter }
 }

@@ -10,7 +10,7 @@ import { isCounter } from './dot'
 import { type MapReader, mapReader } from './input/maps'
 import { checkTheSource, hasFields, isIntegerIn, readId, readInteger, refuseClock } from './input/scalars'
 import { type VectorLike, vectorInput } from './input/vectors'
-import { eachReplica, emptyReplicaMap, getOf, joinReplicaMaps, type ReplicaMap, setOf } from './replica-map'
+import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
 import type { VersionVector } from './version-vector'
 
 /** The writes that went through one replica. */
@@ -148,20 +148,19 @@ export function currentValues<Value>(held: DottedValues<Value>): readonly Value[
  */
 export function discardSeen<Value>(held: DottedValues<Value>, context: VectorLike): DottedValues<Value> {
   const seen = vectorInput.read(context)
-  let next = dottedInput<Value>().read(held)
-  eachReplica(next, ({ count, values }, id) => {
-    const kept = Math.max(0, count - (getOf(seen, id) ?? 0))
-    if (kept < values.length) next = setOf(next, id, rowOf(count, values.slice(0, kept)))
-  })
-  return next
+  return mapReplicas(dottedInput<Value>().read(held), (row, id) =>
+    keepNewest(row, Math.max(0, row.count - (getOf(seen, id) ?? 0))),
+  )
 }
 
 /** A row has overwritten its dots up to `count - values.length`. A value that either row has overwritten is dropped. */
 function joinRows<Value>(a: DottedRow<Value>, b: DottedRow<Value>): DottedRow<Value> {
-  const { count, values } = b.count > a.count ? b : a
-  const kept = count - Math.max(a.count - a.values.length, b.count - b.values.length)
-  if (kept < values.length) return rowOf(count, values.slice(0, kept))
-  return b.count > a.count ? b : a
+  const newer = b.count > a.count ? b : a
+  return keepNewest(newer, newer.count - Math.max(a.count - a.values.length, b.count - b.values.length))
+}
+
+function keepNewest<Value>(row: DottedRow<Value>, kept: number): DottedRow<Value> {
+  return kept < row.values.length ? rowOf(row.count, row.values.slice(0, kept)) : row
 }
 
 function rowOf<Value>(count: number, values: readonly Value[]): DottedRow<Value> {

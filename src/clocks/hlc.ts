@@ -11,8 +11,10 @@
  * maximum. Order and monotonicity are preserved. `l` is still bounded by a clock that was read, plus 1 ms per 1,024
  * events.
  */
+
 import type { Brand } from '../core/base/brand'
 import { InvariantError, invariant, show } from '../core/base/error'
+import { isUint } from '../core/base/objects'
 
 /** A hybrid logical timestamp: `wall milliseconds * 1024 + logical`, from 0 to `stampMax`. 0 is before every event. */
 export type Stamp = Brand<number, 'Stamp'>
@@ -46,7 +48,7 @@ export const stampMax = 0xbffffffffffff
  * ```
  */
 export function stamp(value: number): Stamp {
-  invariant(Number.isSafeInteger(value) && value >= 0 && value <= stampMax, 'argument', () => {
+  invariant(isUint(value) && value <= stampMax, 'argument', () => {
     return `Stamp must be an integer from 0 to 2^52 - 2^50 - 1, got ${show(value)}.`
   })
   return value as Stamp
@@ -59,7 +61,8 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
   if (!(next <= stampMax))
     throw new InvariantError(
       'clock-exhausted',
-      `No stamp is left after ${last} at ${nowMs} ms. Check for a clock far in the future, and reject its stamps on arrival.`,
+      `No stamp is left after ${last} at ${nowMs} ms. ` +
+        'Check for a clock far in the future, and reject its stamps on arrival.',
     )
   return next as Stamp
 }
@@ -81,7 +84,7 @@ export function hlcAhead(of: Stamp, nowMs: number): number {
 }
 
 function requireMs(nowMs: number): void {
-  invariant(Number.isSafeInteger(nowMs) && nowMs >= 0, 'argument', () => {
+  invariant(isUint(nowMs), 'argument', () => {
     return `Wall time must be a whole number of milliseconds of at least 0, got ${show(nowMs)}. Round it down first.`
   })
 }

@@ -22,7 +22,7 @@ import {
   split,
   unite,
 } from './interval-tree'
-import type { Order } from './version-vector'
+import { type Order, orderOf } from './version-vector'
 
 // Both trees are in normal form, so equal stamps have equal trees.
 /** The stamp of an interval tree clock: the part of the id space that it owns, and the events that it has seen. */
@@ -60,7 +60,10 @@ export const itcSeed: ItcStamp = /* @__PURE__ */ Object.freeze({ id: 1, event: 0
 export function itcFork(stamp: ItcStamp): readonly [ItcStamp, ItcStamp] {
   const { id, event } = readItc(stamp)
   invariant(depthOf(id) < itcDepthMax, 'clock-exhausted', () => {
-    return `Interval tree clock: expected an id of fewer than ${itcDepthMax} levels to fork. Join retired replicas first.`
+    return (
+      `Interval tree clock: expected an id of fewer than ${itcDepthMax} levels to fork. ` +
+      'Join retired replicas first.'
+    )
   })
   const [left, right] = split(id)
   return [stampOf(left, event), stampOf(right, event)]
@@ -182,9 +185,7 @@ export function itcLeq(a: ItcStamp, b: ItcStamp): boolean {
  * ```
  */
 export function itcCompare(a: ItcStamp, b: ItcStamp): Order {
-  const isBelow = itcLeq(a, b)
-  if (itcLeq(b, a)) return isBelow ? 'equal' : 'after'
-  return isBelow ? 'before' : 'concurrent'
+  return orderOf(itcLeq(a, b), itcLeq(b, a))
 }
 
 export function stampOf(id: IntervalId, event: IntervalEvent): ItcStamp {

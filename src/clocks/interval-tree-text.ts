@@ -40,8 +40,8 @@ export function itcText(stamp: ItcStamp): string {
  * ```
  */
 export function parseItc(text: string): ItcStamp {
-  const stamp = typeof text === 'string' && text.length <= itcTextLengthMax ? read(text) : undefined
-  // Parsing normalizes the trees, so only text in normal form survives the round trip.
+  const stamp = typeof text === 'string' && text.length <= itcTextLengthMax ? parseLoosely(text) : undefined
+  // Only well-formed text in normal form survives the round trip.
   const isCanonical = stamp !== undefined && maxOf(stamp.event) <= Number.MAX_SAFE_INTEGER && itcText(stamp) === text
   invariant(isCanonical, 'argument', () => {
     return `Interval tree clock: expected "id;event" in normal form, as "(1,0);(0,1,0)", got ${show(text)}.`
@@ -57,46 +57,19 @@ function eventText(event: IntervalEvent): string {
   return typeof event === 'number' ? `${event}` : `(${event.base},${eventText(event.left)},${eventText(event.right)})`
 }
 
-/** A parsed id or event: a number, or a node with two or three parts. */
-type Parsed = number | readonly Parsed[]
-
-function read(text: string): ItcStamp | undefined {
-  const semicolon = text.indexOf(';')
-  const id = readId(readTree(text.slice(0, semicolon)))
-  const event = readEvent(readTree(text.slice(semicolon + 1)))
-  return id === undefined || event === undefined ? undefined : stampOf(id, event)
-}
-
-/** Uses a stack instead of recursion, so that deep input cannot overflow the call stack. */
-function readTree(text: string): Parsed | undefined {
-  const open: Parsed[][] = [[]]
-  for (const [token] of text.matchAll(/[0-9]{1,16}|./gs)) {
-    const top = open[open.length - 1]!
-    if (token === '(') open.push([])
-    else if (token === ')') {
-      const parent = open[open.length - 2]
-      if (parent === undefined) return undefined
-      parent.push(top)
-      open.pop()
-    } else if (token >= '0' && token < ':') top.push(Number(token))
-    else if (token !== ',') return undefined
-    if (open.length > itcDepthMax + 1) return undefined
+/** Parses valid text correctly, and returns some stamp for any other text. The recursion depth is bounded. */
+function parseLoosely(text: string): ItcStamp {
+  const tokens = text.matchAll(/\(|\d{1,16}/g)
+  const next = (): string | undefined => tokens.next().value?.[0]
+  const parseId = (depth: number): IntervalId => {
+    const token = next()
+    if (token === '(' && depth < itcDepthMax) return idOf(parseId(depth + 1), parseId(depth + 1))
+    return token === '1' ? 1 : 0
   }
-  const [root] = open
-  return open.length === 1 && root!.length === 1 ? root![0] : undefined
-}
-
-function readId(tree: Parsed | undefined): IntervalId | undefined {
-  if (tree === 0 || tree === 1) return tree
-  if (typeof tree !== 'object' || tree.length !== 2) return undefined
-  const left = readId(tree[0])
-  const right = readId(tree[1])
-  return left === undefined || right === undefined ? undefined : idOf(left, right)
-}
-
-function readEvent(tree: Parsed | undefined): IntervalEvent | undefined {
-  if (typeof tree === 'number' || tree === undefined) return tree
-  const [base, left, right] = [tree[0], readEvent(tree[1]), readEvent(tree[2])]
-  if (tree.length !== 3 || typeof base !== 'number' || left === undefined || right === undefined) return undefined
-  return eventOf(base, left, right)
+  const parseEvent = (depth: number): IntervalEvent => {
+    const token = next()
+    const isNode = token === '(' && depth < itcDepthMax
+    return isNode ? eventOf(Number(next()), parseEvent(depth + 1), parseEvent(depth + 1)) : Number(token)
+  }
+  return stampOf(parseId(0), parseEvent(0))
 }

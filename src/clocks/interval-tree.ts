@@ -70,7 +70,10 @@ export function unite(a: IntervalId, b: IntervalId): IntervalId {
   if (a === 0) return b
   if (b === 0) return a
   invariant(a !== 1 && b !== 1, 'argument', () => {
-    return 'Interval tree clock: expected stamps that own different parts. Use itcFork instead of copying a stamp, or join the result of itcPeek.'
+    return (
+      'Interval tree clock: expected stamps that own different parts. ' +
+      'Use itcFork instead of copying a stamp, or join the result of itcPeek.'
+    )
   })
   return idOf(unite(a.left, b.left), unite(a.right, b.right))
 }

@@ -6,8 +6,10 @@
  *
  * Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), rules IR1 and IR2.
  */
+
 import type { Brand } from '../core/base/brand'
 import { invariant, show } from '../core/base/error'
+import { isUint } from '../core/base/objects'
 import { readInteger } from './input/scalars'
 
 /** A Lamport timestamp: a safe integer of at least 0. 0 is before every event. */
@@ -26,7 +28,7 @@ export type LamportTime = Brand<number, 'LamportTime'>
  * ```
  */
 export function lamportTime(value: number): LamportTime {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'argument', () => {
+  invariant(isUint(value), 'argument', () => {
     return `Lamport time must be a safe integer of at least 0, got ${show(value)}.`
   })
   return value as LamportTime

@@ -9,7 +9,9 @@
  * Baquero, Almeida & Shoker, "Making Operation-based CRDTs Operation-based" (DAIS 2014). We add epochs, and never
  * combine rows of different ones, because a member that lost its state rejoins in a new epoch.
  */
+
 import { invariant, show } from '../core/base/error'
+import { isUint } from '../core/base/objects'
 import type { Dot } from './dot'
 import type { ReplicaId } from './replica-id'
 import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
@@ -44,7 +46,7 @@ export interface MatrixClock {
  * @see docs/compaction.md
  */
 export function matrixClock(epoch: number): MatrixClock {
-  invariant(Number.isSafeInteger(epoch) && epoch >= 0, 'argument', () => {
+  invariant(isUint(epoch), 'argument', () => {
     return `Matrix clock: the epoch must be a safe integer of at least 0, got ${show(epoch)}.`
   })
   return { epoch, rows: emptyReplicaMap() }
@@ -71,17 +73,9 @@ export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
  * for m members and w columns.
  */
 export function stableVector(matrix: MatrixClock, membership: Membership): VersionVector {
-  const rows: VersionVector[] = []
-  for (const member of membership.members) {
-    const row = getOf(matrix.rows, member)
-    if (row !== undefined) rows.push(row)
-  }
-  const [first, ...others] = rows
-  const isComplete = matrix.epoch === membership.epoch && rows.length === membership.members.length
-  if (first === undefined || !isComplete) return emptyReplicaMap()
-  return mapReplicas(first, (counter, id) => {
-    const least = others.reduce((lowest, row) => Math.min(lowest, counterOf(row, id)), counter)
-    return least === 0 ? undefined : least
+  const rows = memberRows(matrix, membership)
+  return mapReplicas(rows[0] ?? emptyReplicaMap<number>(), (counter, id) => {
+    return rows.reduce((lowest, row) => Math.min(lowest, counterOf(row, id)), counter) || undefined
   })
 }
 
@@ -90,9 +84,12 @@ export function stableVector(matrix: MatrixClock, membership: Membership): Versi
  * members.
  */
 export function isStable(matrix: MatrixClock, membership: Membership, dot: Dot): boolean {
-  if (matrix.epoch !== membership.epoch || membership.members.length === 0) return false
-  return membership.members.every(member => {
-    const row = getOf(matrix.rows, member)
-    return row !== undefined && counterOf(row, dot.id) >= dot.counter
-  })
+  const rows = memberRows(matrix, membership)
+  return rows.length > 0 && rows.every(row => counterOf(row, dot.id) >= dot.counter)
+}
+
+/** Returns the row of each member, or no rows if one is missing or the epochs differ. */
+function memberRows(matrix: MatrixClock, { epoch, members }: Membership): readonly VersionVector[] {
+  const rows = members.map(member => getOf(matrix.rows, member))
+  return matrix.epoch === epoch && rows.every(row => row !== undefined) ? rows : []
 }

@@ -51,7 +51,8 @@ export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly
 
 /** Describes a valid id in error messages. */
 export const replicaIdForm =
-  'a well-formed name of 1 to 128 UTF-16 units without "@" and "#", optionally followed by "#" and an incarnation from 1 to 2^53 - 1'
+  'a well-formed name of 1 to 128 UTF-16 units without "@" and "#", ' +
+  'optionally followed by "#" and an incarnation from 1 to 2^53 - 1'
 
 /** Validates without throwing, so that decoders can throw their own error. */
 export function isReplicaId(text: unknown): text is ReplicaId {

@@ -66,18 +66,14 @@ class LargeRecord<Value> {
 }
 
 /** These getters are own properties, so that spreads and JSON include them. */
-const idsOfLarge = {
+const arrayGetter = (name: 'ids' | 'values'): PropertyDescriptor => ({
   enumerable: true,
   get(this: Large<unknown>) {
-    return arraysOf(this[heapPart]).ids
+    return arraysOf(this[heapPart])[name]
   },
-}
-const valuesOfLarge = {
-  enumerable: true,
-  get(this: Large<unknown>) {
-    return arraysOf(this[heapPart]).values
-  },
-}
+})
+const idsOfLarge = /* @__PURE__ */ arrayGetter('ids')
+const valuesOfLarge = /* @__PURE__ */ arrayGetter('values')
 
 const arraysOf = /* @__PURE__ */ memoByIdentity((node: Node<unknown>) => entriesOf([node]))
 

@@ -63,7 +63,11 @@ export function versionLeq(a: VersionVector, b: VersionVector): boolean {
 
 /** Returns the causal order of two version vectors. `'before'` means that `b` covers all of `a` and more. O(w). */
 export function compareVersions(a: VersionVector, b: VersionVector): Order {
-  const below = versionLeq(a, b)
-  if (versionLeq(b, a)) return below ? 'equal' : 'after'
-  return below ? 'before' : 'concurrent'
+  return orderOf(versionLeq(a, b), versionLeq(b, a))
+}
+
+/** Names the result of comparing two clocks in both directions. */
+export function orderOf(isAtMost: boolean, isAtLeast: boolean): Order {
+  if (isAtLeast) return isAtMost ? 'equal' : 'after'
+  return isAtMost ? 'before' : 'concurrent'
 }

@@ -20,11 +20,20 @@ import { compareDots, counterMax, dotText } from '../clocks/dot'
 import { stampMax } from '../clocks/hlc'
 import { isReplicaId, type ReplicaId, replicaIdForm } from '../clocks/replica-id'
 import { countReplicas, eachReplica, getOf } from '../clocks/replica-map'
+import { isUint } from '../core/base/objects'
 import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
 import { frozenDate } from './date-values'
 import { type DecodeCode, DecodeError } from './decode-error'
-import { type Ahead, goneStamp, type MemoryLimits, type Packer, type Reader, sizeMaxDefault } from './format'
+import {
+  type Ahead,
+  checkStamp,
+  goneStamp,
+  type MemoryLimits,
+  type Packer,
+  type Reader,
+  sizeMaxDefault,
+} from './format'
 import { numberSize, type PartSource, readNumbers, readText } from './packed-reader'
 import { valueDepthMax } from './value'
 import { type ValueReader, valueReader } from './value-reader'
@@ -113,10 +122,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function valuesOf(): ValueReader {
-    values ??= valueReader(
-      { byte, uint, float, text, bytes: copied, date, items, fail },
-      limits.depthMax ?? valueDepthMax,
-    )
+    values ??= valueReader(reader, { byte, float, bytes: copied, date }, limits.depthMax ?? valueDepthMax)
     return values
   }
 
@@ -238,9 +244,8 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function checkedStamp(of: number): number {
-    if (!Number.isSafeInteger(of) || of < 0) fail('malformed', 'a clock stamp of at least 0', of)
-    const latest = limits.stampMax ?? stampMax
-    if (of > latest) fail('limit', `a clock stamp of at most ${latest}`, of)
+    if (!isUint(of)) fail('malformed', 'a clock stamp of at least 0', of)
+    checkStamp(reader, of)
     lastDrift = of - dotRead.counter
     lastStamp = of
     return of

@@ -147,15 +147,20 @@ function writeHead(to: Fields, of: ReplicaId, counter: number, isGone: boolean, 
     (isGone ? 1 : 0) | (moved ? 2 : 0) | (isLast ? 0 : 4) | (told << 3) | ((jump & 3) << 5) | (jump > 3 ? 0x80 : 0),
   )
   if (jump > 3) uint(to, Math.floor(jump / 4))
-  if (moved) writeId(to, of)
-  to.lastId = of
-  to.lastCounter = counter
+  advanceTo(to, of, counter, isGone)
   if (told === 2) writeStamp(to, stamp)
   else if (stamp >= 0) {
     to.lastDrift = stamp - counter
     to.lastStamp = stamp
   }
-  if (isGone) to.removed = collectDot(to.removed, of, counter)
+}
+
+/** Makes a dot the base for the next one, and writes its replica id if that differs from the previous dot's. */
+function advanceTo(to: Fields, id: ReplicaId, counter: number, isGone: boolean): void {
+  if (id !== to.lastId) writeId(to, id)
+  to.lastId = id
+  to.lastCounter = counter
+  if (isGone) to.removed = collectDot(to.removed, id, counter)
 }
 
 const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
@@ -187,10 +192,7 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
   dot(of, counter, gone) {
     const moved = of !== this.lastId
     uint(this, 4 * zigzag(counter - this.lastCounter) + (moved ? 2 : 0) + (gone ? 1 : 0))
-    if (moved) writeId(this, of)
-    this.lastId = of
-    this.lastCounter = counter
-    if (gone) this.removed = collectDot(this.removed, of, counter)
+    advanceTo(this, of, counter, gone)
   },
   numbers(numbers, packer) {
     const { length } = numbers

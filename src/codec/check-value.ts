@@ -10,7 +10,7 @@ import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError, kindOf, pathText, show } from '../core/base/error'
 import { copyBytes, isBytes } from './byte-values'
 import { frozenDate, isDate } from './date-values'
-import { isPlainObject, recordOf, valueDepthMax, valueSizeMax } from './value'
+import { isPlainObject, isScalar, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
  * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain
@@ -39,8 +39,7 @@ interface Whole {
 }
 
 function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
-  if (typeof value === 'number' && Number.isFinite(value)) return value === 0 ? 0 : value
-  if (value === null || typeof value === 'boolean' || (typeof value === 'string' && isWellFormed(value))) return value
+  if (isScalar(value)) return value === 0 ? 0 : value
   const isArray = Array.isArray(value)
   if (!isArray && !isPlainObject(value))
     return isBytes(value) ? copyBytes(value) : isValidDate(value) ? frozenDate(+value) : refuseValue(whole)
@@ -83,13 +82,11 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
   let left = valueSizeMax
 
   function search(value: unknown): void {
-    if (typeof value === 'string') {
-      if (!isWellFormed(value)) refuse(`the ill-formed text ${show(value)}`, value, 'Use text.toWellFormed()')
-    } else if (typeof value === 'number') {
-      if (!Number.isFinite(value)) refuse(String(value), value, 'Use a finite number or null')
-    } else if (Array.isArray(value) || isPlainObject(value)) searchWithin(value as Record<string, unknown>)
-    else if (value !== null && typeof value !== 'boolean' && !isBytes(value) && !isValidDate(value))
-      refuse(kindOf(value).replace(/^a Date$/, 'an invalid Date'), value)
+    if (isScalar(value)) return
+    if (typeof value === 'string') refuse(`the ill-formed text ${show(value)}`, value, 'Use text.toWellFormed()')
+    if (typeof value === 'number') refuse(String(value), value, 'Use a finite number or null')
+    if (Array.isArray(value) || isPlainObject(value)) searchWithin(value as Record<string, unknown>)
+    else if (!isBytes(value) && !isValidDate(value)) refuse(kindOf(value).replace(/^a Date$/, 'an invalid Date'), value)
   }
 
   function searchWithin(value: Readonly<Record<string, unknown>>): void {

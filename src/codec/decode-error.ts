@@ -46,7 +46,8 @@ export class DecodeError extends Error {
     readonly got: unknown,
   ) {
     super(
-      `Cannot decode at ${typeof offset === 'number' ? `byte ${offset}` : offset}: expected ${expected}, got ${show(got)}.`,
+      `Cannot decode at ${typeof offset === 'number' ? `byte ${offset}` : offset}: expected ${expected}, ` +
+        `got ${show(got)}.`,
     )
   }
 }

@@ -53,8 +53,7 @@ export function unseal<Body>(
     const body = readBody(reader)
     if (+reader.takeBytes(0, 2) !== version - 1)
       throw new DecodeError('non-canonical', 1, 'the format version that matches the body', version)
-    if (reader.offset() < bytes.length)
-      throw new DecodeError('malformed', reader.offset(), 'the end', `${bytes.length - reader.offset()} more bytes`)
+    if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
     return body
   })
 }

@@ -6,7 +6,7 @@
  */
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
-import type { Scalar } from '../core/collections/key'
+import { compareKeys, type Scalar } from '../core/collections/key'
 import type { DecodeCode } from './decode-error'
 
 /** Writes the state of a record type by name. */
@@ -207,3 +207,15 @@ export const sizeMaxDefault = 64 * 1024 * 1024
  * The longest prefix, in code units, that a key may share with the previous one. It bounds how far input can expand.
  */
 export const sharedPrefixMax = 127
+
+/** Rejects a stamp that is further in the future than the reader accepts. */
+export function checkStamp(reader: Reader, stamp: number): number {
+  return stamp > reader.stampMax ? reader.refuse(`a clock stamp of at most ${reader.stampMax}`, stamp, 'limit') : stamp
+}
+
+/** Rejects a key that does not sort after the previous one. */
+export function checkKeyOrder(reader: Pick<Reader, 'refuse'>, key: Scalar, previous: Scalar | undefined): Scalar {
+  if (previous !== undefined && compareKeys(previous, key) >= 0)
+    reader.refuse(`a key after ${JSON.stringify(previous)}`, key, 'non-canonical')
+  return key
+}

@@ -1,5 +1,5 @@
 /** A read-only Map for views. */
-import { recordOf } from './value'
+import { recordFrom } from './value'
 
 /** Creates a frozen native Map that `JSON.stringify` writes as an object. */
 export function frozenMap<Key extends string, Value>(
@@ -11,6 +11,6 @@ export function frozenMap<Key extends string, Value>(
 
 const toJson: PropertyDescriptor & ThisType<ReadonlyMap<string, unknown>> = {
   value() {
-    return recordOf([...this.keys()], [...this.values()])
+    return recordFrom(this)
   },
 }

@@ -4,6 +4,7 @@
  * Dates reuse the key, because reserving another one would change the meaning of stored data. An application's object
  * of the same shape is escaped with one more `$`. JSON without any bytes or dates is not escaped.
  */
+import { isObject } from '../core/base/objects'
 import { fromBase64Url } from './base64url'
 import { isBytes, jsonOfBytes } from './byte-values'
 import { frozenDate, isDate } from './date-values'
@@ -14,13 +15,13 @@ const mark = /^\$+bytes$/
 
 /** Returns true if a value holds bytes or a date, which JSON lacks. */
 export function holdsBytes(of: unknown): boolean {
-  if (typeof of !== 'object' || of === null) return false
+  if (!isObject(of)) return false
   return Array.isArray(of) ? of.some(holdsBytes) : isBytes(of) || isDate(of) || Object.values(of).some(holdsBytes)
 }
 
 /** Returns true if a value holds a date. */
 export function holdsDate(of: unknown): boolean {
-  return typeof of === 'object' && of !== null && !isBytes(of) && (isDate(of) || Object.values(of).some(holdsDate))
+  return isObject(of) && !isBytes(of) && (isDate(of) || Object.values(of).some(holdsDate))
 }
 
 /** Replaces bytes and dates with their JSON form. */
@@ -48,14 +49,14 @@ function dateIn({ date: time, ...rest }: { readonly date?: number }): Date | und
 }
 
 function mapped(of: unknown, map: (part: unknown) => unknown, rename: (key: string) => string): unknown {
-  if (typeof of !== 'object' || of === null) return of
+  if (!isObject(of)) return of
   if (Array.isArray(of)) return of.map(map)
   const keys = Object.keys(of)
   return recordOf(isMarked(of) ? keys.map(rename) : keys, Object.values(of).map(map))
 }
 
 function isMarked(of: unknown): boolean {
-  if (typeof of !== 'object' || of === null || Array.isArray(of)) return false
+  if (!isObject(of) || Array.isArray(of)) return false
   const keys = Object.keys(of)
   return keys.length === 1 && mark.test(keys[0] as string)
 }

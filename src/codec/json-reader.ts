@@ -1,6 +1,7 @@
 /**
  * Reads the canonical JSON form, with the same checks as `byte-reader.ts`: order, bounds, ids, depth.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
@@ -12,11 +13,22 @@ import {
 } from '../clocks/causal-context'
 import { compareDots, dotText, isCounter } from '../clocks/dot'
 import { stampMax } from '../clocks/hlc'
-import { isReplicaId, isWellFormed, type ReplicaId, replicaIdForm } from '../clocks/replica-id'
-import { compareKeys, type Scalar } from '../core/collections/key'
+import { isReplicaId, type ReplicaId, replicaIdForm } from '../clocks/replica-id'
+import { isUint } from '../core/base/objects'
+import type { Scalar } from '../core/collections/key'
 import { checkValue } from './check-value'
 import { type DecodeCode, DecodeError } from './decode-error'
-import { type Ahead, goneStamp, type Limits, type ReadDot, type Reader, sizeMaxDefault } from './format'
+import {
+  type Ahead,
+  checkKeyOrder,
+  checkStamp,
+  goneStamp,
+  type Limits,
+  type ReadDot,
+  type Reader,
+  sizeMaxDefault,
+} from './format'
+import { isScalar } from './value'
 
 /** A reader of JSON. `end` rejects trailing items. */
 export interface JsonReader extends Reader, Ahead {
@@ -30,7 +42,7 @@ const dotForm = /^(-?)([1-9][0-9]{0,15})@(.*)$/s
 /** Makes a reader of the array that `jsonWriter` made. */
 export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
-  const latest = limits.stampMax ?? stampMax
+
   let path = '$'
   let read = 0
   let at = 0
@@ -39,17 +51,18 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
   let ahead: CollectedDots
   let items: readonly unknown[] = Array.isArray(json) ? json : refuse('an array', json)
 
-  function fail(code: DecodeCode, expected: string, got: unknown): never {
+  function refuse(expected: string, got: unknown, code: DecodeCode = 'malformed'): never {
     throw new DecodeError(code, path, expected, got)
   }
 
-  function refuse(expected: string, got: unknown, code: DecodeCode = 'malformed'): never {
-    return fail(code, expected, got)
+  function countNodes(count: number): void {
+    read += count
+    if (read > sizeMax) refuse(`at most ${sizeMax} nodes`, 'more', 'limit')
   }
 
   function next(): unknown {
-    if (at >= items.length) fail('truncated', 'one more item', 'the end of the array')
-    if (read++ >= sizeMax) fail('limit', `at most ${sizeMax} nodes`, 'more')
+    if (at >= items.length) reader.refuse('one more item', 'the end of the array', 'truncated')
+    countNodes(1)
     return items[at++]
   }
 
@@ -73,7 +86,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
 
   function uint(): number {
     const n = next()
-    return Number.isSafeInteger(n) && (n as number) >= 0 ? (n as number) : refuse('a safe integer of at least 0', n)
+    return isUint(n) ? (n as number) : refuse('a safe integer of at least 0', n)
   }
 
   function idOf(text: unknown): ReplicaId {
@@ -81,8 +94,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
   }
 
   function stamp(): number {
-    const n = uint()
-    return n <= latest ? n : fail('limit', `a clock stamp of at most ${latest}`, n)
+    return checkStamp(reader, uint())
   }
 
   function dot(): ReadDot {
@@ -111,7 +123,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
     return nested(length => Array.from({ length }, (_, i) => read(i)))
   }
 
-  return {
+  const reader: JsonReader = {
     uint,
     after(last) {
       const n = uint()
@@ -123,7 +135,7 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
       seen = context
       names = isNaming
     },
-    stampMax: latest,
+    stampMax: limits.stampMax ?? stampMax,
     ahead: () => contextOfDots(ahead),
     hasSeen: (id, counter) => hasSeen(seen, id, counter),
     stamp,
@@ -134,28 +146,21 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
     extension: () => items[at] === true && next() === true,
     key(previous) {
       const key = next() as Scalar
-      const isKey =
-        typeof key === 'string' ? isWellFormed(key) : typeof key === 'boolean' || key === null || Number.isFinite(key)
-      if (!isKey || Object.is(key, -0)) refuse('a scalar as key', key)
-      if (previous !== undefined && compareKeys(previous, key) >= 0)
-        fail('non-canonical', `a key after ${JSON.stringify(previous)}`, key)
-      return key
+      if (!isScalar(key) || Object.is(key, -0)) refuse('a scalar as key', key)
+      return checkKeyOrder(reader, key, previous)
     },
     list,
     numbers: () => list(uint),
     text() {
       const text = next()
       if (typeof text !== 'string') return refuse('a string', text)
-      if (text.length > sizeMax) return fail('limit', `a string of at most ${sizeMax} units`, text.length)
+      if (text.length > sizeMax) return refuse(`a string of at most ${sizeMax} units`, text.length, 'limit')
       return text
     },
     gone(id, from, to) {
       ahead = collectDot(ahead, id, from, to)
     },
-    unfold(elements) {
-      read += 8 * elements
-      if (read > sizeMax) fail('limit', `at most ${sizeMax} nodes`, 'more')
-    },
+    unfold: elements => countNodes(8 * elements),
     hasSeenAll: (id, from, to) => hasSeenAll(seen, id, from, to),
     tuple: nested,
     dots(stamped, read) {
@@ -170,4 +175,5 @@ export function jsonReader(json: unknown, limits: Limits = {}): JsonReader {
       )
     },
   }
+  return reader
 }

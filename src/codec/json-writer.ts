@@ -38,19 +38,21 @@ export function jsonWriter(): JsonWriter {
     out.push((gone ? '-' : '') + dotText({ id, counter }))
   }
 
+  const push = (item: unknown): void => void out.push(item as Json)
+
   return {
-    uint: n => void out.push(n),
-    after: (_, n) => void out.push(n),
-    stamp: stamp => void out.push(stamp),
-    id: id => void out.push(id),
+    uint: push,
+    after: (_, n) => push(n),
+    stamp: push,
+    id: push,
     dot,
-    value: value => void out.push(value as Json),
+    value: push,
     optional: value => void (value !== undefined && out.push(value as Json)),
-    key: key => void out.push(key),
-    numbers: numbers => void out.push([...numbers]),
+    key: push,
+    numbers: numbers => push([...numbers]),
     // JSON keeps halves of surrogate pairs as escapes.
-    text: text => void out.push(text),
-    extension: () => void out.push(true),
+    text: push,
+    extension: () => push(true),
     gone: () => undefined,
     list: (items, write) => nested(() => items.forEach(write)),
     tuple: nested,

@@ -5,8 +5,8 @@
  * ones. A candidate only helps if it is longer than all nearer ones. So it tries the previous occurrence of the same 3
  * bytes, of the same 4 bytes, and a few of the same 5 bytes.
  *
- * @see Storer and Szymanski, Data Compression via Textual Substitution, 1982, whose costs are all alike; ours are the
- * lengths of the codes that a parse before gave, and only so many candidates are tried.
+ * Source: Storer & Szymanski, "Data Compression via Textual Substitution" (1982). They use uniform costs. We use the
+ * code lengths of the previous pass, and limit the number of candidates.
  */
 import {
   distanceMax,

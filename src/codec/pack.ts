@@ -130,11 +130,9 @@ function write(size: number, symbols: readonly number[], codes: Uint8Array): Uin
     const length = codes[symbol] as number
     put((places[symbol] as number) >> (codeBits - length), length)
     if (symbol < literals) continue
-    const isLength = symbol < mainSymbols
-    put(
-      (symbols[i] as number) >> 9,
-      extraBits(symbol - (isLength ? literals : mainSymbols), isLength ? lengthSplit : distanceSplit),
-    )
+    const extra =
+      symbol < mainSymbols ? extraBits(symbol - literals, lengthSplit) : extraBits(symbol - mainSymbols, distanceSplit)
+    put((symbols[i] as number) >> 9, extra)
   }
   put(0, -held & 7)
   return length < out.length ? out.slice(0, length) : undefined

@@ -1,7 +1,8 @@
 /** Converts views to canonical plain data, so that they can be compared, printed and recorded. */
+import { hasMethod, isObject } from '../core/base/objects'
 import { copyBytes, isBytes } from './byte-values'
 import { isDate } from './date-values'
-import { recordOf } from './value'
+import { recordFrom } from './value'
 
 /**
  * Converts a view to plain, sorted JSON, for example to compare it in a test.
@@ -17,14 +18,17 @@ import { recordOf } from './value'
  * ```
  */
 export function plainOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
+  if (!isObject(value)) return value
   if (Array.isArray(value)) return value.map(plainOf)
   if (isBytes(value)) return copyBytes(value)
   if (isDate(value)) return value
-  if (isMap(value)) return ofEntries(Array.from(value, ([key, item]) => [plainOf(key), plainOf(item)] as const))
-  if (isSet(value)) return Array.from(value, plainOf).sort(byText)
-  if ('toJSON' in value && typeof value.toJSON === 'function') return plainOf(value.toJSON())
-  return ofEntries(Object.entries(value).map(([key, item]) => [key, plainOf(item)] as const))
+  if (Symbol.iterator in value && 'size' in value && hasMethod(value, 'has')) {
+    const items = value as Iterable<never>
+    return hasMethod(value, 'get') ? ofEntries(items) : Array.from(items, plainOf).sort(byText)
+  }
+  return hasMethod(value, 'toJSON')
+    ? plainOf((value as { toJSON(): unknown }).toJSON())
+    : ofEntries(Object.entries(value))
 }
 
 /** Returns the same string for equal values. */
@@ -32,13 +36,10 @@ export function textOf(value: unknown): string {
   return JSON.stringify(plainOf(value)) ?? String(value)
 }
 
-function ofEntries(entries: readonly (readonly [unknown, unknown])[]): unknown {
-  const sorted = [...entries].sort((a, b) => byText(a[0], b[0]))
-  if (!sorted.every(([key]) => typeof key === 'string')) return sorted
-  return recordOf(
-    sorted.map(([key]) => key as string),
-    sorted.map(([, item]) => item),
-  )
+function ofEntries(entries: Iterable<readonly [unknown, unknown]>): unknown {
+  const pairs = Array.from(entries, ([key, item]) => [plainOf(key), plainOf(item)] as const)
+  pairs.sort((a, b) => byText(a[0], b[0]))
+  return pairs.every(([key]) => typeof key === 'string') ? recordFrom(pairs) : pairs
 }
 
 function byText(a: unknown, b: unknown): number {
@@ -48,10 +49,3 @@ function byText(a: unknown, b: unknown): number {
 }
 
 // Views of maps and sets are not instances of Map and Set, so they are recognized by their methods.
-function isMap(value: object): value is ReadonlyMap<unknown, unknown> {
-  return isSet(value) && 'get' in value && typeof value.get === 'function'
-}
-
-function isSet(value: object): value is ReadonlySet<unknown> {
-  return Symbol.iterator in value && 'size' in value && 'has' in value && typeof value.has === 'function'
-}

@@ -21,32 +21,24 @@ export function sizeWriter(): SizeWriter {
   return new SizeRecord(0) as unknown as SizeWriter
 }
 
+function countByte(this: unknown): void {
+  ;(this as Fields).bytes++
+}
+
+function countValue(this: unknown, value: unknown): void {
+  ;(this as Fields).bytes += sizeOfValue(value)
+}
+
 const methods: SizeWriter & ThisType<SizeWriter & Fields> = {
   anyOrder: true,
-  uint() {
-    this.bytes++
-  },
-  after() {
-    this.bytes++
-  },
-  stamp() {
-    this.bytes++
-  },
-  id() {
-    this.bytes++
-  },
-  dot() {
-    this.bytes++
-  },
-  value(of) {
-    this.bytes += sizeOfValue(of)
-  },
-  optional(of) {
-    this.bytes += sizeOfValue(of)
-  },
-  key(of) {
-    this.bytes += sizeOfValue(of)
-  },
+  uint: countByte,
+  after: countByte,
+  stamp: countByte,
+  id: countByte,
+  dot: countByte,
+  value: countValue,
+  optional: countValue,
+  key: countValue,
   list(items, write) {
     this.bytes++
     items.forEach(write)
@@ -59,9 +51,7 @@ const methods: SizeWriter & ThisType<SizeWriter & Fields> = {
   },
   gone: () => undefined,
   tuple: write => write(),
-  beginList() {
-    this.bytes++
-  },
+  beginList: countByte,
   beginTuple: () => undefined,
   end: () => undefined,
   dots(entries, _, write) {

@@ -1,24 +1,19 @@
 /** Decodes the values and keys of `value-writer.ts`. It accepts only the shortest forms, and limits nesting. */
-import { compareKeys, type Scalar } from '../core/collections/key'
+import { isObject } from '../core/base/objects'
+import type { Scalar } from '../core/collections/key'
 import { longMin, mediumMin, sharedPrefix, shortMin, unzigzag } from './byte-format'
-import type { DecodeCode } from './decode-error'
-import { sharedPrefixMax } from './format'
+import { checkKeyOrder, type Reader, sharedPrefixMax } from './format'
+import type { PartSource } from './packed-reader'
 import { recordOf } from './value'
 
-/** The input. Each read advances its position. */
+/** The reads that only values need. Each advances the reader's position. */
 export interface ByteSource {
   byte(): number
-  uint(): number
   float(): number
-  /** Reads `size` bytes as UTF-8. */
-  text(size: number): string
   /** Returns a copy of the next `size` bytes. */
   bytes(size: number): Uint8Array
   /** Creates a date from a time in milliseconds. */
   date(time: number): Date
-  /** Reads a count and then that many items. */
-  items<Item>(read: (index: number) => Item): Item[]
-  fail(code: DecodeCode, expected: string, got: unknown): never
 }
 
 export interface ValueReader {
@@ -27,14 +22,16 @@ export interface ValueReader {
 }
 
 /** Makes a reader of values that nest at most `depthMax` levels deep. */
-export function valueReader(source: ByteSource, depthMax: number): ValueReader {
-  const { byte, uint, float, text, bytes, date, items } = source
-  // TypeScript narrows after a call that returns `never` only if the function has an explicit type.
-  const fail: ByteSource['fail'] = source.fail
+export function valueReader(
+  reader: Reader & PartSource,
+  { byte, float, bytes, date }: ByteSource,
+  depthMax: number,
+): ValueReader {
+  const { uint, utf8: text, list: items } = reader
   let depth = 0
 
   function nested<Whole>(read: () => Whole): Whole {
-    if (depth++ === depthMax) fail('limit', `nesting of at most ${depthMax} levels`, 'more')
+    if (depth++ === depthMax) reader.refuse(`nesting of at most ${depthMax} levels`, 'more', 'limit')
     // Restore the depth after an error too, because the reader is reused.
     try {
       return read()
@@ -56,7 +53,7 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
         return true
       case 3: {
         const n = uint()
-        return n < longMin ? fail('non-canonical', 'a small integer in its short form', n) : n
+        return n < longMin ? reader.refuse('a small integer in its short form', n, 'non-canonical') : n
       }
       case 9:
         return shortMin + byte() * 0x100 + byte()
@@ -64,13 +61,13 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
         return mediumMin + byte() * 0x10000 + byte() * 0x100 + byte()
       case 4: {
         const n = uint()
-        return n < Number.MAX_SAFE_INTEGER ? -1 - n : fail('malformed', 'a safe integer', -n)
+        return n < Number.MAX_SAFE_INTEGER ? -1 - n : reader.refuse('a safe integer', -n)
       }
       case 5:
         return float()
       case 6: {
         const size = uint()
-        return size < 128 ? fail('non-canonical', 'a short text in its short form', size) : text(size)
+        return size < 128 ? reader.refuse('a short text in its short form', size, 'non-canonical') : text(size)
       }
       case 7:
         return nested(() => Object.freeze(items(value)))
@@ -81,7 +78,7 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
       case 13:
         return date(byte() + 256 * unzigzag(uint()))
       default:
-        return fail('malformed', 'the tag of a value', tag)
+        return reader.refuse('the tag of a value', tag)
     }
   }
 
@@ -89,7 +86,7 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
     const keys: string[] = []
     const values = items(i => {
       const name = key(keys[i - 1])
-      if (typeof name !== 'string') fail('malformed', 'a string as the key of a record', name)
+      if (typeof name !== 'string') return reader.refuse('a string as the key of a record', name)
       keys.push(name)
       return value()
     })
@@ -100,27 +97,20 @@ export function valueReader(source: ByteSource, depthMax: number): ValueReader {
     const head = byte()
     if (head === 0) {
       const scalar = value()
-      if (typeof scalar === 'string' || (typeof scalar === 'object' && scalar !== null))
-        fail('malformed', 'a scalar key other than a string', scalar)
-      return ascending(scalar as Scalar, previous)
+      if (typeof scalar === 'string' || isObject(scalar)) reader.refuse('a scalar key other than a string', scalar)
+      return checkKeyOrder(reader, scalar as Scalar, previous)
     }
-    if (head > 1 && head < 16) fail('malformed', 'the head of a key', head)
+    if (head > 1 && head < 16) reader.refuse('the head of a key', head)
     const shared = head === 1 ? uint() : (head >> 4) - 1
     const size = head === 1 ? uint() : head & 15
-    if (head === 1 && shared < 15 && size < 16) fail('non-canonical', 'a short key in its short form', shared)
+    if (head === 1 && shared < 15 && size < 16) reader.refuse('a short key in its short form', shared, 'non-canonical')
     const before = typeof previous === 'string' ? previous : ''
     if (shared > before.length || shared > sharedPrefixMax)
-      fail('malformed', `a shared prefix of at most ${Math.min(before.length, sharedPrefixMax)} units`, shared)
+      reader.refuse(`a shared prefix of at most ${Math.min(before.length, sharedPrefixMax)} units`, shared)
     const rest = text(size)
     const whole = shared === 0 ? rest : before.slice(0, shared) + rest
-    if (sharedPrefix(before, whole) !== shared) fail('non-canonical', 'the longest shared prefix', shared)
-    return ascending(whole, previous)
-  }
-
-  function ascending(of: Scalar, previous: Scalar | undefined): Scalar {
-    if (previous !== undefined && compareKeys(previous, of) >= 0)
-      fail('non-canonical', `a key after ${JSON.stringify(previous)}`, of)
-    return of
+    if (sharedPrefix(before, whole) !== shared) reader.refuse('the longest shared prefix', shared, 'non-canonical')
+    return checkKeyOrder(reader, whole, previous)
   }
 
   return { value, key }

@@ -2,6 +2,9 @@
  * Plain values that registers hold, JSON, bytes and dates: their types, limits and equality. `check-value.ts` validates
  * them.
  */
+
+import { isWellFormed } from '../clocks/replica-id'
+import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
 import { isDate } from './date-values'
 
@@ -58,4 +61,19 @@ export function isPlainObject(value: unknown): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null
   // Another realm has a different `Object.prototype`, but its prototype is also null.
   return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/** Like `recordOf`, from pairs of key and value. */
+export function recordFrom(entries: Iterable<readonly [unknown, unknown]>): object {
+  const pairs = [...entries]
+  return recordOf(
+    pairs.map(([key]) => String(key)),
+    pairs.map(([, value]) => value),
+  )
+}
+
+/** Returns true for a value that can be stored as a key or set element. */
+export function isScalar(value: unknown): value is Scalar {
+  if (typeof value === 'string') return isWellFormed(value)
+  return Number.isFinite(value) || typeof value === 'boolean' || value === null
 }

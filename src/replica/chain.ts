@@ -29,6 +29,9 @@ export interface Mark {
   readonly stamp: number
 }
 
+/** The position before a writer's first change. */
+export const noMark: Mark = { counter: 0, hash: 0, stamp: 0 }
+
 /** The marks of each writer, in ascending counter order. */
 export type Chains = ReplicaMap<readonly Mark[]>
 
@@ -63,7 +66,9 @@ export class ForkedReplicaError extends InvariantError {
   ) {
     super(
       'forked-replica',
-      `Replica ${writer} has two histories that differ at or before its dot ${counter}. Two writers shared this id, or an old version was edited again. Use a new id for each writer and each start, and branch() to edit an old version.`,
+      `Replica ${writer} has two histories that differ at or before its dot ${counter}. ` +
+        'Two writers shared this id, or an old version was edited again. ' +
+        'Use a new id for each writer and each start, and branch() to edit an old version.',
       { writer, counter },
     )
   }
@@ -76,7 +81,7 @@ export function emptyChains(): Chains {
 /**
  * Merges marks, and keeps those needed for `seen`, the dots of both versions. Returns `a` itself if `b` adds none.
  *
- * @throws ForkedReplicaError when the sides know one change by different hashes.
+ * @throws ForkedReplicaError if the versions have different hashes for one change.
  */
 export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
   return joinReplicaMaps(a, b, (ours, theirs, id) => {

@@ -53,7 +53,9 @@ export function compact<T extends AnyCrdt>(
       counter <= prefix,
       'argument',
       () =>
-        `Compaction: dot ${counter} of ${id} cannot be stable, because this replica has seen ${prefix} without gaps. Pass only dots that every member has seen, including this one.`,
+        `Compaction: dot ${counter} of ${id} cannot be stable, ` +
+        `because this replica has seen ${prefix} without gaps. ` +
+        'Pass only dots that every member has seen, including this one.',
     )
   })
   const drop = (scope: Scope<State<T>>): void => {

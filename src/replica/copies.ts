@@ -11,6 +11,7 @@ import { frozenDate, isDate } from '../codec/date-values'
 import type { DotWithStamp, Reader, Writer } from '../codec/format'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
+import { mapFields } from '../core/base/objects'
 import type { AnyCrdt } from '../types/contract'
 
 /**
@@ -82,7 +83,7 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
     const [first = '0'] = Object.keys(value as object)
     if (!('keepsBytes' in { ...holder.origin }) && first === (typeof holder.origin === 'object' ? '0' : '$bytes'))
       refuse()
-    return Object.freeze(Object.fromEntries(Object.entries(value as object).map(([key, part]) => [key, stored(part)])))
+    return Object.freeze(mapFields(value as object, stored))
   }
   const nextValue = (): unknown => stored(next())
   const writer: Writer = {

@@ -5,8 +5,8 @@ import {
   contextLeq,
   contextsDisjoint,
   emptyContext,
+  hasRange,
   subtractContexts,
-  subtractRuns,
 } from '../clocks/causal-context'
 import { countReplicas, mapDifferentReplicas } from '../clocks/replica-map'
 import { aheadIn } from '../codec/hash-writer'
@@ -64,7 +64,7 @@ function claim(newer: CausalContext, older: CausalContext): CausalContext {
     for (let i = 0; i < runs.length; i += 2) {
       const from = runs[i] as number
       const to = runs[i + 1] as number
-      if (subtractRuns([from, to], known).length > 0) claimed.push(Math.max(from, prefix + 1), to)
+      if (!hasRange(known, from, to)) claimed.push(Math.max(from, prefix + 1), to)
     }
     return claimed.length === 0 ? undefined : claimed
   })

@@ -2,6 +2,7 @@
  * The draft of an array: a piece table over the view. An edit costs O(pieces), whatever the length.
  */
 
+import { arrayIndex } from '../core/base/objects'
 import { countLeading } from '../core/collections/search'
 import type { Piece, PieceTable, Trace } from '../types/sequences/list/list-pieces'
 import {
@@ -169,7 +170,7 @@ const methods: Methods<ArrayPart> = {
     checkOpen(this)
     if (key === 'length') return this.length
     if (key === immerState) return this.session.stateForImmer?.(this)
-    const index = indexIn(key)
+    const index = arrayIndex(key)
     if (index >= 0) return index < this.length ? read(this, index) : undefined
     if (key === 'sort' || key === 'reverse') this.isReordered = true
     const method = Object.hasOwn(shifting, key) ? shifting[key as string] : undefined
@@ -177,7 +178,7 @@ const methods: Methods<ArrayPart> = {
   },
   set(_, key, value) {
     checkOpen(this)
-    const index = indexIn(key)
+    const index = arrayIndex(key)
     if (index >= 0) write(this, index, value)
     else if (key === 'length') {
       const length = Number(value)
@@ -194,7 +195,7 @@ const methods: Methods<ArrayPart> = {
   },
   has(_, key) {
     checkOpen(this)
-    const index = indexIn(key)
+    const index = arrayIndex(key)
     return index < 0 ? key in Array.prototype : index < this.length
   },
   ownKeys() {
@@ -204,7 +205,7 @@ const methods: Methods<ArrayPart> = {
   getOwnPropertyDescriptor(_, key) {
     checkOpen(this)
     if (key === 'length') return { value: this.length, writable: true }
-    const index = indexIn(key)
+    const index = arrayIndex(key)
     if (index < 0 || index >= this.length) return undefined
     return { value: peek(this, index), writable: true, enumerable: true, configurable: true }
   },
@@ -218,10 +219,4 @@ const methods: Methods<ArrayPart> = {
     })
     return isCopied ? copy : Object.assign(arrayPart(view, readOnly()), { length, pieces, cells }).draft
   },
-}
-
-/** Returns the index that a property name means, or -1. */
-function indexIn(key: string | symbol): number {
-  const index = typeof key === 'string' ? Number(key) >>> 0 : -1
-  return String(index) === key ? index : -1
 }

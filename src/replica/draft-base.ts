@@ -3,6 +3,7 @@
  * read-only `Map` or `Set`, without copying its entries.
  */
 
+import { isObject, mapFields } from '../core/base/objects'
 import { sourceOf, withSource } from '../types/view-source'
 import { isKeyedView, keyedPart } from './draft-keyed'
 import { readOnly } from './draft-part'
@@ -17,7 +18,7 @@ export function knownBase(view: unknown): object | undefined {
 
 /** Returns the base of a view: the view itself if it holds no map or set. */
 export function baseOf(view: unknown): unknown {
-  if (typeof view !== 'object' || view === null) return view
+  if (!isObject(view)) return view
   const base = bases.get(view) ?? makeBase(view)
   bases.set(view, base)
   return base
@@ -29,9 +30,5 @@ function makeBase(view: object): object {
   // Other objects are plain values.
   if (source === undefined && !Array.isArray(view)) return view
   if (Object.values(view).every(item => baseOf(item) === item)) return view
-  return Object.freeze(
-    Array.isArray(view)
-      ? view.map(baseOf)
-      : withSource(Object.fromEntries(Object.entries(view).map(([name, item]) => [name, baseOf(item)])), source),
-  )
+  return Object.freeze(Array.isArray(view) ? view.map(baseOf) : withSource(mapFields(view, baseOf), source))
 }

@@ -10,6 +10,7 @@ import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
 import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
+import { isObject } from '../core/base/objects'
 import type { AnyCrdt, Value } from '../types/contract'
 import { shownState } from '../types/contract'
 import type { ChangeOptions } from './change'
@@ -139,7 +140,7 @@ const immer: () => Immer = /* @__PURE__ */ once(() => {
 })
 
 function partOf(view: unknown, origin: Origin): Part | undefined {
-  if (typeof view !== 'object' || view === null) return undefined
+  if (!isObject(view)) return undefined
   if (Array.isArray(view)) return arrayPart(view, origin)
   if (isKeyedView(view)) return keyedPart(view, origin)
   return isDraftable(view) ? objectPart(view, origin) : undefined
@@ -159,7 +160,7 @@ function finish(session: Run, value: unknown): unknown {
   const later = (task: () => void): void => void tasks.push(task)
   let visited: Set<object> | undefined
   function resolve(value: unknown, holder?: object, key?: unknown): unknown {
-    if (typeof value !== 'object' || value === null) return value
+    if (!isObject(value)) return value
     const part = (value as { [partKey]?: Part })[partKey]
     if (part === undefined) {
       visited ??= new Set()

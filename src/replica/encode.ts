@@ -10,12 +10,12 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { mapReplicas, type ReplicaMap } from '../clocks/replica-map'
 import { type ByteWriter, byteWriter, quickWriter } from '../codec/byte-writer'
 import { seal, unseal } from '../codec/envelope'
-import type { Ahead, Limits, Reader, Writer } from '../codec/format'
+import { type Ahead, checkStamp, type Limits, type Reader, type Writer } from '../codec/format'
 import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../codec/replica-map'
 import { InvariantError } from '../core/base/error'
 import type { AnyCrdt, Schemas, State } from '../types/contract'
 import { fingerprintOf, shapeOf } from '../types/shape'
-import { latestStamp, type Mark, replacementStamp, retain } from './chain'
+import { latestStamp, type Mark, noMark, replacementStamp, retain } from './chain'
 import { type Delta, makeDelta } from './replica'
 
 /** Encodes a replica or delta as bytes. */
@@ -80,7 +80,8 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     if (chains[i]?.at(-1)?.counter !== end)
       throw new InvariantError(
         'argument',
-        `Cannot encode this version: no change of ${id} is known to end at dot ${end}. If it came from at(), encode the original version.`,
+        `Cannot encode this version: no change of ${id} is known to end at dot ${end}. ` +
+          'If it came from at(), encode the original version.',
       )
   })
   const past: ReplicaMap<Past> = {
@@ -90,7 +91,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
   writer.uint(delta.names ? 1 : 0)
   writeReplicaMap(writer, past, (_, { runs, marks }) => {
     writeRuns(writer, runs)
-    let last: Mark = { counter: 0, hash: 0, stamp: 0 }
+    let last = noMark
     writer.list(marks, mark =>
       writer.tuple(() => {
         // The format needs ascending stamps. A merge can break that order if a server has replaced some stamps.
@@ -122,14 +123,13 @@ export function readDelta<T extends AnyCrdt>(
 
 function readPast(reader: Reader, id: ReplicaId): Past {
   const runs = readRuns(reader)
-  let last: Mark = { counter: 0, hash: 0, stamp: 0 }
+  let last = noMark
   const marks = reader.list(() =>
     reader.tuple(() => {
       const mark: Mark = { counter: reader.after(last.counter), hash: reader.uint(), stamp: reader.after(last.stamp) }
       if (mark.counter <= last.counter || mark.stamp <= last.stamp)
         reader.refuse('marks with ascending counters and stamps', mark.counter)
-      if (mark.stamp > reader.stampMax)
-        reader.refuse(`a clock stamp of at most ${reader.stampMax}`, mark.stamp, 'limit')
+      checkStamp(reader, mark.stamp)
       last = mark
       return mark
     }),

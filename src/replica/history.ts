@@ -122,19 +122,19 @@ export function record<T extends AnyCrdt>(
     before.id === after.id && contextLeq(before.seen, after.seen) && ids.every(id => id === after.id),
     'argument',
     () =>
-      `record: expected one replica before and after a local change, got ${before.id} and ${after.id} with changes of ${show(ids)} between them. Record each change before you merge.`,
+      'record: expected one replica before and after a local change, ' +
+      `got ${before.id} and ${after.id} with changes of ${show(ids)} between them. ` +
+      'Record each change before you merge.',
   )
   if (ids.length === 0) return history
   const { undos, groupsMax, restored } = usableHistory(type, history)
   const newest = history.redos.length === 0 ? undos.at(-1) : undefined
   const step: UndoStep<T> = { before: usable(type, before).state, after: usable(type, after).state }
-  const isSame =
-    newest !== undefined &&
-    newest.group === group &&
-    newest.steps.length < stepsMax &&
-    (group !== undefined || (now !== undefined && newest.now !== undefined && now - newest.now <= groupMs))
-  const next = makeGroup(isSame ? addStep(newest.steps, step) : [step], group, now)
-  const kept = isSame ? undos.slice(0, -1) : undos
+  const isRecent = now !== undefined && newest?.now !== undefined && now - newest.now <= groupMs
+  const hasRoom = newest !== undefined && newest.steps.length < stepsMax
+  const joinsNewest = hasRoom && newest.group === group && (group !== undefined || isRecent)
+  const next = makeGroup(joinsNewest ? addStep(newest.steps, step) : [step], group, now)
+  const kept = joinsNewest ? undos.slice(0, -1) : undos
   return makeHistory([...kept, next].slice(-groupsMax), [], groupsMax, restored)
 }
 

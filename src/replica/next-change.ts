@@ -4,6 +4,7 @@
  * The receiver derives the header and the chain hash from the previous change. Callers such as `stream.ts` must agree
  * on which change that is.
  */
+
 import { rangeContext, subtractContexts } from '../clocks/causal-context'
 import { counterMax } from '../clocks/dot'
 import { stampMax } from '../clocks/hlc'
@@ -11,6 +12,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { countReplicas, getOf, mapOfOne } from '../clocks/replica-map'
 import type { ByteReader } from '../codec/byte-reader'
 import type { ByteWriter } from '../codec/byte-writer'
+import { checkStamp } from '../codec/format'
 import { hashChange } from '../codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
 import type { Mark } from './chain'
@@ -55,7 +57,7 @@ export function readNextChange<T extends AnyCrdt>(type: T, reader: ByteReader, i
   const stamp = before.stamp + reader.uint()
   if (counter <= before.counter || counter > counterMax || stamp <= before.stamp || stamp > stampMax)
     reader.refuse('the next change of a writer', counter)
-  if (stamp > reader.stampMax) reader.refuse(`a clock stamp of at most ${reader.stampMax}`, stamp, 'limit')
+  checkStamp(reader, stamp)
   reader.expect(rangeContext(id, before.counter + 1, counter), true)
   reader.at(id, before.counter)
   return changeAfter(type, id, before, counter, stamp, type.read(reader) as State<T>)

@@ -54,7 +54,7 @@ export function overhead<T extends AnyCrdt>(type: T, version: Delta<T>): Overhea
 /** @param form the descriptor that writes the bytes. */
 function measure<T extends AnyCrdt>(type: T, form: T, version: Delta<T>): Overhead {
   const bytes = byteWriter()
-  const length = (): number => bytes.done().length
+  const length = (): number => bytes.offset()
   let history = 0
   let content = 0
   let isCounting = false

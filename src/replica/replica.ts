@@ -120,16 +120,13 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
   )
   // A delta lists the removals of its own dots, and a replica does not keep those.
   const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state
-  return replicaOf(
-    writer,
-    makeDelta<T>(false, from.seen, subtractContexts(from.ahead, from.seen), from.chains, from.stamp, state as State<T>),
-    emptyDeltaLog(),
-  )
+  const { seen, ahead, chains, stamp } = from
+  return makeReplica<T>(writer, seen, subtractContexts(ahead, seen), chains, stamp, state as State<T>, emptyDeltaLog())
 }
 
 // The log keeps the last 512 to 1,024 deltas for `changesSince`. A peer that needs older ones may get a snapshot.
 //
-// It has two generations of a linked list, which versions share. When the young one is full, it replaces the old one.
+// It has two generations of a linked list, which versions share. When the newer one is full, it replaces the older.
 
 /** A linked list of deltas, newest first. `null` is the empty list. */
 export interface DeltaLink<Delta> {

@@ -4,6 +4,7 @@
 
 import type { DotWithStamp, Reader, Writer } from '../codec/format'
 import { isPlainObject } from '../codec/value'
+import { mapFields } from '../core/base/objects'
 import { type CarriedField, isCarriedField, withCarried } from '../types/carried'
 import type { AnyCrdt } from '../types/contract'
 import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'
@@ -25,7 +26,7 @@ export function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: num
     if (value === change.stamp && change.stamp > unmistakable) return lower(change.stamp) as Value
     if (Array.isArray(value)) return value.map(inValue) as Value
     if (!isPlainObject(value)) return value
-    return Object.fromEntries(Object.entries(value as object).map(([key, part]) => [key, inValue(part)])) as Value
+    return mapFields(value as object, inValue) as Value
   }
   // The deletion of a row has its stamp in `time`.
   const inEntry = <Entry extends DotWithStamp & { readonly time?: number }>(entry: Entry): Entry => {

@@ -36,10 +36,7 @@ export function blankDelta<T extends AnyCrdt>(type: T, change: Delta<T>): Delta<
   const unknown = delta.seen.ids.filter(id => isInitialWriter(id) && !seeds.some(seed => writerOf(seed) === id))
   const blank = blankOf(type, delta.state)
   const state = unknown.length === 0 ? blank : withoutFieldsOf(type, blank, unknown)
-  return seeds.reduce(
-    (all, seed) => merge(type, all, seed.delta as Delta<T>),
-    withState(type, emptyChange(type, delta), state),
-  )
+  return withSeeds(type, seeds, withState(type, emptyChange(type, delta), state))
 }
 
 /** Returns true if a type or one of its parts makes its own blanks. */
@@ -87,17 +84,16 @@ export function rebaseDelta<T extends AnyCrdt>(
   const delta = usable(type, change)
   const seeds = droppedSeeds(type, delta, was, now)
   if (seeds === undefined) return undefined
-  const withSeeds = (version: Delta<T>): Delta<T> =>
-    seeds.reduce((all, seed) => merge(type, all, seed.delta as Delta<T>), version)
+
   const id = authorOf(delta)
   const last = { id, counter: highestOf(delta.seen, id) }
   const rebase = rebasing(
     { seen: delta.seen, last, followsOwnVoid: (getOf(voids, id)?.[0] ?? last.counter) < last.counter },
     isForced,
   )
-  const state = rebase(type, delta.state, usable(type, was).state, withSeeds(usable(type, now)).state)
+  const state = rebase(type, delta.state, usable(type, was).state, withSeeds(type, seeds, usable(type, now)).state)
   if (state === undefined) return undefined
-  return withSeeds(state === delta.state ? change : withState(type, delta, state))
+  return withSeeds(type, seeds, state === delta.state ? change : withState(type, delta, state))
 }
 
 /**
@@ -166,6 +162,10 @@ function withState<T extends AnyCrdt>(type: T, { names, seen, chains, stamp }: D
 /** Returns the writer of one change. */
 export function authorOf({ seen }: Delta<AnyCrdt>): ReplicaId {
   return (countReplicas(seen) === 1 ? seen : authoredDots(seen)).ids[0] as ReplicaId
+}
+
+function withSeeds<T extends AnyCrdt>(type: T, seeds: readonly Seed[], version: Delta<T>): Delta<T> {
+  return seeds.reduce((all, seed) => merge(type, all, seed.delta as Delta<T>), version)
 }
 
 function seedsOf(type: AnyCrdt): readonly Seed[] {

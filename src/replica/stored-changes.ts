@@ -21,7 +21,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../clocks/replica-map'
 import { aheadIn, hashChange } from '../codec/hash-writer'
 import type { AnyCrdt, State } from '../types/contract'
-import { latestStamp, type Mark, marksWithin } from './chain'
+import { latestStamp, type Mark, marksWithin, noMark } from './chain'
 import { type Delta, emptyDelta, makeDelta } from './replica'
 import { stateDots } from './state-dots'
 import { merge } from './verbs'
@@ -99,10 +99,8 @@ function dotsToSend(
   return rows.some(row => isSplit(contextOfDots(row))) ? seen : dots
 }
 
-const start: Mark = { counter: 0, hash: 0, stamp: 0 }
-
 function lastMark(marks: readonly Mark[], fits: (mark: Mark) => boolean): Mark {
-  return marks.findLast(fits) ?? start
+  return marks.findLast(fits) ?? noMark
 }
 
 /**
@@ -123,7 +121,7 @@ function verifiedChanges<T extends AnyCrdt>(type: T, version: Delta<T>, missing:
     const state = contentOf(type, version, dots)
     const writer = hashChange(type, before.hash, to, mark.stamp, state)
     if (writer.hash() !== mark.hash) return undefined
-    const chains = { ids: [id], values: [before === start ? [mark] : [before, mark]] }
+    const chains = { ids: [id], values: [before === noMark ? [mark] : [before, mark]] }
     all = merge(type, all, makeDelta<T>(true, dots, writer.ahead(), chains, mark.stamp, state))
   }
   return all

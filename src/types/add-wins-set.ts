@@ -4,7 +4,7 @@ import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import { type DotSet, hasLive, overwrite } from './dot-fun'
-import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
+import { checkElement, type DotMap, dotMapParts, keyedType, keyScope, withSize } from './dot-map'
 import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 
 /** The state of an `addWinsSet`: for each element, the dots of the adds that have not been deleted. */
@@ -65,12 +65,7 @@ export function addWinsSet<Element extends Scalar>(): AddWinsSet<Element> {
     })
   }
   return {
-    ...parts,
-    tag: 'addWinsSet',
-    version: 1,
-    kind: 'causal',
-    children: [],
-    isKeyed: true,
+    ...keyedType('addWinsSet', parts),
     view,
     edit,
   }

@@ -9,6 +9,7 @@ import { counterMax } from '../clocks/dot'
 import { type ReplicaId, replicaId } from '../clocks/replica-id'
 import {
   countReplicas,
+  eachReplica,
   emptyReplicaMap,
   foldReplicasOnce,
   getOf,
@@ -23,11 +24,11 @@ import {
 } from '../clocks/replica-map'
 import type { Reader } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
-import { recordOf } from '../codec/value'
+import { recordFrom } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
-import type { Crdt, Scope } from './contract'
-import { checkStep } from './counter-rows'
+import { type Crdt, latticeParts, type Scope } from './contract'
+import { checkStep, checkTotal } from './counter-rows'
 
 /**
  * One replica's totals in a `boundedCounter`, as of its dot `at`. Only that replica writes the row, and the totals only
@@ -98,17 +99,11 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
 export function boundedCounter(min = 0): BoundedCounter {
   invariant(Number.isSafeInteger(min), 'value', () => `The minimum must be a safe integer, got ${show(min)}.`)
   return {
-    tag: 'boundedCounter',
-    version: 1,
-    kind: 'lattice',
-    children: [],
-    bottom: emptyReplicaMap(),
+    ...latticeParts('boundedCounter', emptyReplicaMap<BoundedCounterRow>()),
     join: (a, b) => joinReplicaMaps(a, b, laterRow),
     view: memoByIdentity((state: BoundedCounterState) => valueOfRows(state, min)),
     edit: editOf,
-    clear: () => emptyReplicaMap(),
     alive: state => countReplicas(state) > 0,
-    compact: state => state,
     since: (newer, older) =>
       withBacking(
         newer,
@@ -148,10 +143,8 @@ function valueOfRows(state: BoundedCounterState, min: number): BoundedCounterVal
 
 function wholeValue(state: BoundedCounterState, min: number): BoundedCounterValue {
   const held = [...rightsOf(state)].filter(([, amount]) => amount !== 0).sort(([a], [b]) => (a < b ? -1 : 1))
-  const ids = held.map(([id]) => id)
-  const amounts = held.map(([, amount]) => amount)
-  const value = amounts.reduce((sum, amount) => sum + amount, min)
-  return Object.freeze({ value, rights: recordOf(ids, amounts) as BoundedCounterValue['rights'] })
+  const value = held.reduce((sum, [, amount]) => sum + amount, min)
+  return Object.freeze({ value, rights: recordFrom(held) as BoundedCounterValue['rights'] })
 }
 
 type Total = Pick<BoundedCounterRow, 'granted' | 'used'>
@@ -171,14 +164,14 @@ function editOf(scope: Scope<BoundedCounterState>): BoundedCounterEdit {
   }
   return {
     increment(by = 1) {
-      if (checkStep(by) > 0) emitRow(scope, own => ({ ...own, granted: sumOf(own.granted, by) }))
+      if (checkStep(by) > 0) emitRow(scope, own => ({ ...own, granted: checkTotal(own.granted + by) }))
     },
-    decrement: (by = 1) => spend(by, own => ({ ...own, used: sumOf(own.used, by) })),
+    decrement: (by = 1) => spend(by, own => ({ ...own, used: checkTotal(own.used + by) })),
     transfer(to, amount) {
       const id = replicaId(to)
       const give = (own: BoundedCounterRow): BoundedCounterRow => ({
         ...own,
-        given: setOf(own.given, id, sumOf(getOf(own.given, id) ?? 0, amount)),
+        given: setOf(own.given, id, checkTotal((getOf(own.given, id) ?? 0) + amount)),
       })
       // A transfer to the replica itself writes nothing.
       return spend(amount, id === scope.writer ? undefined : give)
@@ -233,15 +226,10 @@ function receivedBy(state: BoundedCounterState, id: ReplicaId): ReplicaMap<numbe
 function rightsHeld(scope: Scope<BoundedCounterState>): number {
   const { writer } = scope
   const state = scope.peek()
-  return receivedBy(state, writer).values.reduce(
-    (sum, amount) => sum + amount,
-    balanceOf(getOf(state, writer) ?? noRow),
-  )
+  return sumOf(receivedBy(state, writer), balanceOf(getOf(state, writer) ?? noRow))
 }
 
-const sumGiven = /* @__PURE__ */ memoByIdentity((given: ReplicaMap<number>) =>
-  given.values.reduce((sum, amount) => sum + amount, 0),
-)
+const sumGiven = /* @__PURE__ */ memoByIdentity(sumOf)
 
 /** Returns a replica's rights, excluding those that it received. */
 function balanceOf(row: BoundedCounterRow): number {
@@ -251,21 +239,16 @@ function balanceOf(row: BoundedCounterRow): number {
 /** Returns the rights of each replica. They are negative if it has spent rights that it lacks. */
 export function rightsOf(state: BoundedCounterState): ReadonlyMap<ReplicaId, number> {
   const rights = new Map<ReplicaId, number>()
-  const add = (id: ReplicaId, amount: number) => rights.set(id, (rights.get(id) ?? 0) + amount)
-  state.values.forEach((row, i) => {
-    add(state.ids[i] as ReplicaId, balanceOf(row))
-    row.given.values.forEach((amount, j) => add(row.given.ids[j] as ReplicaId, amount))
+  const add = (amount: number, id: ReplicaId) => rights.set(id, (rights.get(id) ?? 0) + amount)
+  eachReplica(state, (row, id) => {
+    add(balanceOf(row), id)
+    eachReplica(row.given, add)
   })
   return rights
 }
 
-function sumOf(a: number, b: number): number {
-  invariant(
-    Number.isSafeInteger(a + b),
-    'value',
-    () => `A replica's total must be a safe integer, got ${show(a + b)}. Nothing was written.`,
-  )
-  return a + b
+function sumOf(amounts: ReplicaMap<number>, start = 0): number {
+  return amounts.values.reduce((sum, amount) => sum + amount, start)
 }
 
 function readRow(reader: Reader, id: ReplicaId): BoundedCounterRow {

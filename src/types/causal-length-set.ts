@@ -5,9 +5,8 @@ import { counterMax } from '../clocks/dot'
 import { invariant } from '../core/base/error'
 import type { Champ } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { setView } from './champ-view'
 import type { Crdt, Scope } from './contract'
-import { checkElement, dotMapParts, keyScope, withSize } from './dot-map'
+import { toggleSet } from './dot-map'
 
 /**
  * The state of a `causalLengthSet`: a count for each element ever added. The count is odd while the element is present.
@@ -56,36 +55,15 @@ export interface CausalLengthSet<Element extends Scalar>
  * @see docs/types/causal-length-set.md
  */
 export function causalLengthSet<Element extends Scalar>(): CausalLengthSet<Element> {
-  const parts = dotMapParts<Element, typeof lengths>(lengths, () => true)
-  const view = setView<Element, number>({ shows: isOdd })
+  const set = toggleSet<Element, number>('causalLengthSet', lengths, (length, isPresent) => {
+    if (isOdd(length.peek()) !== isPresent) incrementLength(length)
+  })
   return {
-    ...parts,
-    tag: 'causalLengthSet',
-    version: 1,
+    ...set,
     kind: 'lattice',
-    children: [],
-    isKeyed: true,
     // Counts need no causal context. With empty contexts, the join keeps unmatched keys without visiting them.
-    join: (a, b, _, __, owner) => parts.join(a, b, emptyContext(), emptyContext(), owner),
-    since: (newer, older, gap) => parts.since(newer, older, { ...gap, resend: false }),
-    view,
-    edit(scope) {
-      const at = (element: Element): Scope<number> => keyScope(scope, lengths, checkElement(element))
-      const turn = (element: Element, on: boolean): void => {
-        const length = at(element)
-        if (isOdd(length.peek()) !== on) incrementLength(length)
-      }
-      const remove = (element: Element): void => turn(element, false)
-      return withSize(() => view(scope.read()).size, {
-        add: element => turn(element, true),
-        delete: remove,
-        remove,
-        has: element => isOdd(at(element).peek()),
-        clear() {
-          for (const element of view(scope.read())) turn(element, false)
-        },
-      })
-    },
+    join: (a, b, _, __, owner) => set.join(a, b, emptyContext(), emptyContext(), owner),
+    since: (newer, older, gap) => set.since(newer, older, { ...gap, resend: false }),
   }
 }
 

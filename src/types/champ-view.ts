@@ -5,7 +5,7 @@
  * only one path is recounted. Iteration is in hash order, which is equal on all replicas, not in insertion order.
  */
 
-import { recordOf } from '../codec/value'
+import { recordFrom } from '../codec/value'
 import { type Facade, facadeMaker, source } from '../core/base/facade'
 import { memoByIdentity } from '../core/base/memo'
 import { type Champ, champEach, champEntries, champGet, dataLength } from '../core/collections/champ'
@@ -116,11 +116,7 @@ const mapFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>({
     return this.entries()
   },
   toJSON() {
-    const all = [...this.entries()]
-    return recordOf(
-      all.map(([key]) => String(key)),
-      all.map(([, value]) => value),
-    )
+    return recordFrom(this)
   },
   toContent() {
     return new Map(this)

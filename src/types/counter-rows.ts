@@ -25,6 +25,7 @@ import {
 import type { Reader, Writer } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { InvariantError, invariant, show } from '../core/base/error'
+import { isUint } from '../core/base/objects'
 import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
 /**
@@ -116,7 +117,7 @@ export function wholeRow({ at, sum }: CounterRow): CounterRow | undefined {
 /** Validates the amount of an increment or decrement. */
 export function checkStep(by: number): number {
   invariant(
-    Number.isSafeInteger(by) && by >= 0,
+    isUint(by),
     'value',
     () => `An amount must be a safe integer of at least 0, got ${show(by)}. Nothing was written.`,
   )
@@ -131,14 +132,14 @@ export function addCount(scope: Scope<CounterState>, by: number): void {
 /** Adds to the writer's own row, under a fresh dot. */
 export function emitCount(scope: Scope<CounterState>, by: number): void {
   const state = scope.peek()
-  const sum = (getOf(state, scope.writer) ?? noRow).sum + by
-  if (!Number.isSafeInteger(sum))
-    throw new InvariantError(
-      'value',
-      `A replica's total must be a safe integer, got ${show(sum)}. Nothing was written.`,
-    )
+  const sum = checkTotal((getOf(state, scope.writer) ?? noRow).sum + by)
   const delta = mapOfOne([scope.writer], makeRow(scope.take(), sum, 0, 0))
   scope.emit(delta, joinReplicaMaps(state, delta, joinRows))
+}
+
+export function checkTotal(sum: number): number {
+  if (Number.isSafeInteger(sum)) return sum
+  throw new InvariantError('value', `A replica's total must be a safe integer, got ${show(sum)}. Nothing was written.`)
 }
 
 export const noRow: CounterRow = /* @__PURE__ */ makeRow(0, 0, 0, 0)

@@ -34,7 +34,7 @@ export interface DisableWinsFlag extends Crdt<DisableWinsFlagState, boolean, Dis
  * @see docs/types/disable-wins-flag.md
  */
 export function disableWinsFlag(): DisableWinsFlag {
-  return flagType('disableWinsFlag', isOn, (turn, back) => ({ enable: back, disable: turn }))
+  return flagType('disableWinsFlag', isOn, (disable, enable) => ({ enable, disable }))
 }
 
 function isOn(state: DisableWinsFlagState): boolean {

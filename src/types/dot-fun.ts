@@ -216,7 +216,10 @@ function orderAt(a: DotFun<unknown>, i: number, b: DotFun<unknown>, j: number): 
 export function dotFunSince<Value>(newer: DotFun<Value>, older: DotFun<Value>, gap: Gap): DotFun<Value> {
   if (newer === older && !gap.resend) return none
   const out: DotEntry<Value>[] = []
-  walkDots(newer, older, (ours, theirs) => {
+  for (let i = 0, j = 0; i < newer.length || j < older.length; ) {
+    const order = orderAt(newer, i, older, j)
+    const ours = order <= 0 ? newer[i++] : undefined
+    const theirs = order >= 0 ? older[j++] : undefined
     const { id, counter } = (ours ?? theirs) as DotEntry<Value>
     const claimed = hasSeen(gap.claimed, id, counter)
     if (ours !== undefined && isLive(ours)) {
@@ -229,7 +232,7 @@ export function dotFunSince<Value>(newer: DotFun<Value>, older: DotFun<Value>, g
       // A pending tombstone is sent unless the receiver has it too, or has already removed the write.
       if (theirs === undefined ? !hasSeen(gap.seenByOlder, id, counter) : isLive(theirs)) out.push(ours)
     }
-  })
+  }
   return out.length === 0 ? none : out
 }
 
@@ -328,21 +331,8 @@ export function readDotFun<Value>(
 export function contribution(entry: DotEntry<unknown>): Contribution {
   return {
     dot: dotText(entry),
-    ...(entry.value === undefined ? {} : { value: entry.value }),
-    ...(entry.stamp > 0 ? { stamp: entry.stamp } : {}),
-  }
-}
-
-function walkDots<Value>(
-  a: DotFun<Value>,
-  b: DotFun<Value>,
-  visit: (a: DotEntry<Value> | undefined, b: DotEntry<Value> | undefined) => void,
-): void {
-  let i = 0
-  let j = 0
-  while (i < a.length || j < b.length) {
-    const order = orderAt(a, i, b, j)
-    visit(order <= 0 ? a[i++] : undefined, order >= 0 ? b[j++] : undefined)
+    ...(entry.value !== undefined && { value: entry.value }),
+    ...(entry.stamp > 0 && { stamp: entry.stamp }),
   }
 }
 
@@ -418,6 +408,12 @@ export function dotFunType<Payload, Value, Edit>(
 /** A dot store without values. */
 export type DotSet = DotFun<undefined>
 
+/** The codec of a dot store whose entries hold plain values. */
+export const plainValues = {
+  writeValue: (writer: Writer, value: unknown): void => writer.value(value),
+  readValue: <T>(reader: Reader): T => reader.value() as T,
+}
+
 const flagStore = { bottom: /* @__PURE__ */ emptyDotFun<undefined>(), clear: removeLive<undefined> }
 
 /**
@@ -427,7 +423,7 @@ const flagStore = { bottom: /* @__PURE__ */ emptyDotFun<undefined>(), clear: rem
 export function flagType<Edit>(
   tag: string,
   view: (state: DotSet) => boolean,
-  edit: (turn: () => void, back: () => void) => Edit,
+  edit: (addDot: () => void, removeDots: () => void) => Edit,
 ): Crdt<DotSet, boolean, Edit, 'causal'> {
   return dotFunType<undefined, boolean, Edit>({
     tag,

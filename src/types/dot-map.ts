@@ -9,6 +9,7 @@
  */
 
 import { isWellFormed } from '../clocks/replica-id'
+import { isScalar } from '../codec/value'
 import { InvariantError, show, showKind } from '../core/base/error'
 import {
   type Champ,
@@ -25,6 +26,7 @@ import { champFrom } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import { eachSorted } from '../core/collections/champ-sort'
 import type { Scalar } from '../core/collections/key'
+import { setView } from './champ-view'
 import {
   type AnyCausalCrdt,
   type AnyCrdt,
@@ -168,10 +170,7 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
       })
       return champOf(cleared)
     },
-    alive(state) {
-      for (const [, part] of champEntries(state)) if (child.alive(part)) return true
-      return false
-    },
+    alive: state => someValue(state, part => child.alive(part)),
     compact: (state, horizon) => mapped(state, part => child.compact(part, horizon) as S),
     ...(child.withoutHistory && {
       withoutHistory: (state: DotMap<Key, S>) => mapped(state, part => child.withoutHistory?.(part) as S),
@@ -266,16 +265,44 @@ function deltaAt<Key extends Scalar, S>(delta: S, { key }: Place<Key, S>): DotMa
 
 /** Validates a set element, and converts -0 to 0. */
 export function checkElement<Element extends Scalar>(element: Element): Element {
-  const fine =
-    typeof element === 'string'
-      ? isWellFormed(element)
-      : typeof element === 'number'
-        ? Number.isFinite(element)
-        : typeof element === 'boolean' || element === null
-  if (!fine)
+  if (!isScalar(element))
     throw new InvariantError(
       'value',
-      `An element must be a well-formed string, a finite number, a boolean or null, got ${showKind(element)}. Keep records in an orMap keyed by their id.`,
+      'An element must be a well-formed string, a finite number, a boolean or null, ' +
+        `got ${showKind(element)}. Keep records in an orMap keyed by their id.`,
     )
   return element === 0 ? (0 as Element) : element
+}
+
+export function someValue<S>(state: DotMap<Scalar, S>, test: (part: S) => boolean): boolean {
+  for (const [, part] of champEntries(state)) if (test(part)) return true
+  return false
+}
+
+/** Adds the identity of a built-in set or map to its shared members. */
+export function keyedType<Parts>(tag: string, parts: Parts) {
+  return { ...parts, tag, version: 1, kind: 'causal', children: [], isKeyed: true } as const
+}
+
+/** Creates a set that stores a boolean `cell` for each element. Both adds and deletes `write` to that cell. */
+export function toggleSet<Element extends Scalar, Cell>(
+  tag: string,
+  cell: Crdt<Cell, boolean, unknown, 'causal'>,
+  write: (scope: Scope<Cell>, isPresent: boolean) => void,
+) {
+  const view = setView<Element, Cell>({ shows: cell.view })
+  const edit = (scope: Scope<DotMap<Element, Cell>>) => {
+    const at = (element: Element): Scope<Cell> => keyScope(scope, cell, checkElement(element))
+    const remove = (element: Element): void => write(at(element), false)
+    const mutators = {
+      add: (element: Element) => write(at(element), true),
+      delete: remove,
+      remove,
+      has: (element: Element) => cell.view(at(element).peek()),
+      clear: () => view(scope.read()).forEach(remove),
+    }
+    return withSize<typeof mutators & { readonly size: number }>(() => view(scope.read()).size, mutators)
+  }
+  const parts = dotMapParts<Element, typeof cell>(cell, () => true)
+  return { ...keyedType(tag, parts), view, edit }
 }

@@ -32,5 +32,5 @@ export interface EnableWinsFlag extends Crdt<EnableWinsFlagState, boolean, Enabl
  * @see docs/types/enable-wins-flag.md
  */
 export function enableWinsFlag(): EnableWinsFlag {
-  return flagType('enableWinsFlag', hasLive, (turn, back) => ({ enable: turn, disable: back }))
+  return flagType('enableWinsFlag', hasLive, (enable, disable) => ({ enable, disable }))
 }

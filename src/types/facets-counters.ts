@@ -27,7 +27,7 @@ import { readStruct, refuse } from './plain'
 /** Also used for `resettableCounter`. */
 export function pnCounterFacets(): EditFacets<CounterState> {
   return {
-    reconcile: reconcileCount,
+    reconcile: (scope, next) => addCount(scope, readCount(next) - countOf(scope.peek())),
     inverse: undoCount,
   }
 }
@@ -36,11 +36,11 @@ export function gCounterFacets(): EditFacets<CounterState> {
   return {
     reconcile(scope, next) {
       const now = countOf(scope.peek())
-      if (!Number.isSafeInteger(next)) refuse('a safe integer', next)
-      invariant((next as number) >= now, 'value', () => {
+      const by = readCount(next) - now
+      invariant(by >= 0, 'value', () => {
         return `A grow-only counter cannot go from ${show(now)} down to ${show(next)}. Use a pnCounter.`
       })
-      addCount(scope, (next as number) - now)
+      addCount(scope, by)
     },
     // Increments cannot be undone, but a count that was deleted with its row is restored.
     inverse: (scope, before, after) => addCount(scope, clearedBetween(before, after)),
@@ -70,12 +70,6 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
       if (spent.kind === 'short') decrement(spent.rights)
     },
   }
-}
-
-/** Adds the difference between `next` and the current value. */
-function reconcileCount(scope: Scope<CounterState>, next: unknown): void {
-  if (!Number.isSafeInteger(next)) refuse('a safe integer', next)
-  addCount(scope, (next as number) - countOf(scope.peek()))
 }
 
 /** Returns the amount that a change has cleared. */
@@ -138,4 +132,8 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   emitCount(scope, cleared - counted)
   const fresh = { id: writer, counter: (getOf(scope.peek(), writer) as CounterRow).at }
   for (const dot of back) keepingNames(restored).note(dot, fresh)
+}
+
+function readCount(next: unknown): number {
+  return Number.isSafeInteger(next) ? (next as number) : refuse('a safe integer', next)
 }

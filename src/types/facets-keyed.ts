@@ -11,8 +11,16 @@ import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
 import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
 import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
-import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf } from './contract'
-import { shownType } from './contract'
+import {
+  type AnyCausalCrdt,
+  type AnyCrdt,
+  type Crdt,
+  type Facets,
+  type FacetsOf,
+  type KeyOf,
+  type Scope,
+  shownType,
+} from './contract'
 import { checkKey, keyScope } from './dot-map'
 import { undoKey } from './facets-or-map'
 import { keepingNames } from './facets-rows'
@@ -21,7 +29,7 @@ import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
-import { changedElements, changedKeys, readMap, readSet, reconcilePart, storedValue } from './plain'
+import { changedElements, changedKeys, type MapLike, readMap, readSet, reconcilePart, storedValue } from './plain'
 import { isStruct } from './shape'
 
 /** The type under each key of a set or map that is made of `dotMapParts`. */
@@ -79,18 +87,11 @@ export function growOnlySetFacets(type: GrowOnlySet<Scalar>): EditFacets<GrowOnl
 export function lwwMapFacets(type: LwwMap<Json>): EditFacets<LwwMapState<Json>> {
   return {
     inverse: dotMapInverse(cellOf(type), { inverse: restore }),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      const { set, delete: remove } = type.edit(scope)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) return remove(key)
-          const value = storedValue(keyOf, wanted.get(key), now.get(checkKey(key)))
-          if (!now.has(key) || !valuesEqual(now.get(key), value)) set(key, value as Json)
-        })
-    },
+    reconcile: (scope, next, keyOf) =>
+      reconcileMap(type, scope, next, keyOf, (key, wanted, now, edit) => {
+        const value = storedValue(keyOf, wanted, now.get(key))
+        if (!now.has(key) || !valuesEqual(now.get(key), value)) edit.set(key, value as Json)
+      }),
   }
 }
 
@@ -99,16 +100,10 @@ export function mvMapFacets(type: MvMap<Json>, facetsOf: FacetsOf): EditFacets<M
   const cell = cellOf(type)
   return {
     inverse: dotMapInverse(cell, facetsOf(cell)),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) return type.edit(scope).delete(key)
-          facetsOf(cell).reconcile(keyScope(scope, cell, checkKey(key)), wanted.get(key), keyOf)
-        })
-    },
+    reconcile: (scope, next, keyOf) =>
+      reconcileMap(type, scope, next, keyOf, (key, wanted) =>
+        facetsOf(cell).reconcile(keyScope(scope, cell, key), wanted, keyOf),
+      ),
   }
 }
 
@@ -129,22 +124,31 @@ export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Edi
           next,
         }),
       ),
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.read())
-      if (next === now) return
-      const wanted = readMap(next, keyOf)
-      const isRecords = Array.isArray(next)
-      const { remove, create } = type.edit(scope)
-      for (const key of changedKeys(now, wanted, keyOf))
-        reconcilePart(keyOf, key, () => {
-          if (!wanted.has(key)) return remove(key)
-          if (!now.has(checkKey(key))) create(key)
-          const value = wanted.get(key)
-          const part = isRecords ? withoutKey(shownType(child), value, keyOf.field) : value
-          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key), slot), part, keyOf)
-        })
-    },
+    reconcile: (scope, next, keyOf) =>
+      reconcileMap(type, scope, next, keyOf, (key, wanted, now, edit) => {
+        if (!now.has(key)) edit.create(key)
+        const part = Array.isArray(next) ? withoutKey(shownType(child), wanted, keyOf.field) : wanted
+        facetsOf(child).reconcile(childAt(keyScope(scope, slot, key), slot), part, keyOf)
+      }),
   }
+}
+
+/** Deletes the keys that `next` lacks, and calls `update` for each key that is new or has another value. */
+function reconcileMap<State, Edit extends { delete(key: string): void }>(
+  type: Pick<Crdt<State, MapLike, Edit>, 'view' | 'edit'>,
+  scope: Scope<State>,
+  next: unknown,
+  keyOf: KeyOf,
+  update: (key: string, wanted: unknown, now: MapLike, edit: Edit) => void,
+): void {
+  const now = type.view(scope.read())
+  if (next === now) return
+  const wanted = readMap(next, keyOf)
+  const edit = type.edit(scope)
+  for (const key of changedKeys(now, wanted, keyOf))
+    reconcilePart(keyOf, key, () =>
+      wanted.has(key) ? update(checkKey(key), wanted.get(key), now, edit) : edit.delete(key),
+    )
 }
 
 /** Removes the key field from a record, unless its struct declares that field. */

@@ -26,7 +26,7 @@ export function flagFacets(
   })
 }
 
-export function lwwRegisterFacets(type: LwwRegister<Json>): EditFacets<LwwRegisterState<Json>> {
+export function lwwRegisterFacets(type: Pick<LwwRegister<Json>, 'view' | 'edit'>): EditFacets<LwwRegisterState<Json>> {
   return dotFunFacets(type, {
     assign: (edit, next) => edit.set(next as Json),
   })
@@ -68,11 +68,7 @@ export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterStat
 
 export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {
   return {
-    reconcile(scope, next, keyOf) {
-      const now = type.view(scope.peek())
-      const wanted = storedValue(keyOf, next, now)
-      if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted as Json)
-    },
+    reconcile: lwwRegisterFacets(type).reconcile,
     inverse(scope, before, after, restored) {
       const [wrote] = after
       const [now] = scope.peek()
@@ -101,7 +97,8 @@ export function presenceFacets(type: Presence<Json>): EditFacets<PresenceState<J
       if (foreign !== undefined)
         throw new InvariantError(
           'value',
-          `Expected the slot of ${foreign} to be ${show(now.get(foreign))}, got ${show(wanted.get(foreign))}. ${writer} can change its own slot only.`,
+          `Expected the slot of ${foreign} to be ${show(now.get(foreign))}, ` +
+            `got ${show(wanted.get(foreign))}. ${writer} can change its own slot only.`,
         )
       if (differing.length === 0) return
       const { set, leave } = type.edit(scope)

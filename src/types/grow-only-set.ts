@@ -15,7 +15,7 @@ import { champFrom } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
-import type { Crdt } from './contract'
+import { type Crdt, latticeParts } from './contract'
 import { checkElement, withSize } from './dot-map'
 
 /** The state of a `growOnlySet`: its elements. */
@@ -55,12 +55,8 @@ export interface GrowOnlySet<Element extends Scalar>
 export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
   const bottom = emptyChamp<Element, true>()
   return {
-    tag: 'growOnlySet',
-    version: 1,
-    kind: 'lattice',
-    children: [],
+    ...latticeParts('growOnlySet', bottom),
     isKeyed: true,
-    bottom,
     join(a, b, _seenByA, _seenByB, owner) {
       // Fast path: a delta with one element updates one path of `a`, in place if `owner` allows it.
       if (b.size === 1) return champUpdate(a, b.slots[0] as Element, isThere, owner)
@@ -77,9 +73,7 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
         },
         has: element => champGet(scope.peek(), checkElement(element)) !== undefined,
       }),
-    clear: () => bottom,
     alive: state => state !== bottom,
-    compact: state => state,
     since(newer, older) {
       const more: Element[] = []
       const onlyA = (_: true, element: Element): true => {

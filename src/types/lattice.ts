@@ -8,10 +8,11 @@
  */
 
 import { checkValue } from '../codec/check-value'
-import { isPlainObject, recordOf, type Storable, valuesEqual } from '../codec/value'
+import { isPlainObject, recordFrom, type Storable, valuesEqual } from '../codec/value'
 import { show } from '../core/base/error'
+import { isObject } from '../core/base/objects'
 import { compareKeys, type Scalar } from '../core/collections/key'
-import type { Crdt, Scope } from './contract'
+import { type Crdt, latticeParts, type Scope } from './contract'
 import { refuse, storedValue } from './plain'
 
 /**
@@ -42,7 +43,7 @@ export const maxLattice: Lattice<number | null> = {
   name: 'max',
   bottom: null,
   join: (a, b) => (b === null || (a !== null && a >= b) ? a : b),
-  accepts: value => value === null || isNumber(value),
+  accepts: value => value === null || Number.isFinite(value),
 }
 
 /**
@@ -59,7 +60,7 @@ export const minLattice: Lattice<number | null> = {
   name: 'min',
   bottom: null,
   join: (a, b) => (b === null || (a !== null && a <= b) ? a : b),
-  accepts: value => value === null || isNumber(value),
+  accepts: value => value === null || Number.isFinite(value),
 }
 
 /**
@@ -165,19 +166,9 @@ export function recordLattice<S extends Storable>(of: Lattice<S>): Lattice<{ rea
         if (next !== ours) grew = true
         joined.set(key, next)
       }
-      const keys = [...joined.keys()].sort()
-      return grew
-        ? (recordOf(
-            keys,
-            keys.map(key => joined.get(key)),
-          ) as { readonly [key: string]: S })
-        : a
+      return grew ? (recordFrom([...joined].sort(([x], [y]) => compareKeys(x, y))) as typeof a) : a
     },
-    accepts: value =>
-      typeof value === 'object' &&
-      value !== null &&
-      !Array.isArray(value) &&
-      Object.values(value).every(part => of.accepts(part)),
+    accepts: value => isObject(value) && !Array.isArray(value) && Object.values(value).every(part => of.accepts(part)),
   }
 }
 
@@ -225,17 +216,11 @@ export function latticeRegister<S extends Storable>(lattice: Lattice<S>): Lattic
     if (!leq(state, scope.read())) scope.emit(state)
   }
   return {
-    tag: `latticeRegister:${lattice.name}`,
-    version: 1,
-    kind: 'lattice',
-    children: [],
-    bottom,
+    ...latticeParts(`latticeRegister:${lattice.name}`, bottom),
     join,
     view: state => state,
     edit: scope => ({ join: state => raise(scope, check(state)) }),
-    clear: () => bottom,
     alive: state => state !== bottom,
-    compact: state => state,
     since: (newer, older) => (leq(newer, older) ? bottom : newer),
     write: (writer, state) => writer.value(state),
     read(reader) {
@@ -269,10 +254,6 @@ function hasSortedKeys(value: unknown): boolean {
   return entries.every(([key, part], i) => (i === 0 || (entries[i - 1]?.[0] as string) < key) && hasSortedKeys(part))
 }
 
-function isNumber(value: unknown): boolean {
-  return typeof value === 'number' && Number.isFinite(value)
-}
-
 function isScalar(value: unknown): value is Scalar {
-  return value === null || typeof value === 'string' || typeof value === 'boolean' || isNumber(value)
+  return value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
 }

@@ -7,7 +7,7 @@ import { champEntries, champGet } from '../core/collections/champ'
 import { mapView } from './champ-view'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, isLive, latestEntry, liveEntries } from './dot-fun'
-import { checkKey, type DotMap, textMapParts, withSize } from './dot-map'
+import { checkKey, type DotMap, keyedType, someValue, textMapParts, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
 import { lwwWriter } from './lww-writes'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
@@ -71,17 +71,9 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   const parts = textMapParts(cell)
   const shows = (state: Cell<T>): boolean => cell.view(state) !== undefined
   const type: LwwMap<T> = {
-    ...parts,
-    tag: 'lwwMap',
-    version: 1,
-    kind: 'causal',
-    children: [],
-    isKeyed: true,
+    ...keyedType('lwwMap', parts),
     // A deleted key still has an entry, which must not count.
-    alive(state) {
-      for (const [, now] of champEntries(state)) if (shows(now)) return true
-      return false
-    },
+    alive: state => someValue(state, shows),
     view: mapView<string, Cell<T>, T>({ shows, value: state => cell.view(state) as T }),
     edit(scope) {
       const get = (key: string): T | undefined => {

@@ -3,7 +3,7 @@ import { type CausalContext, hasSeen } from '../clocks/causal-context'
 import { checkValue } from '../codec/check-value'
 import type { Storable } from '../codec/value'
 import type { Crdt } from './contract'
-import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite } from './dot-fun'
+import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite, plainValues } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** The state of an `lwwRegister`: the writes that no later write has seen. */
@@ -61,8 +61,7 @@ export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegis
       set: value => overwrite(scope, rule.store(value), scope.stamp),
     }),
     stamped: true,
-    writeValue: (writer, value) => writer.value(value),
-    readValue: reader => reader.value() as T,
+    ...plainValues,
     compact: (state, horizon) => withoutLosers(state, horizon, rule),
   })
   return options === undefined ? type : { ...type, schema: options.schema }

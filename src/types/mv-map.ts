@@ -4,7 +4,7 @@ import type { Json, Storable } from '../codec/value'
 import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
-import { checkKey, type DotMap, keyScope, textMapParts, withSize } from './dot-map'
+import { checkKey, type DotMap, keyedType, keyScope, textMapParts, withSize } from './dot-map'
 import { type MvRegister, mvRegister } from './mv-register'
 import type { SchemaOptions, StandardSchema } from './schema'
 
@@ -58,12 +58,7 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
   const cell = registerOf<T>(options?.schema)
   const parts = textMapParts(cell)
   const type: MvMap<T> = {
-    ...parts,
-    tag: 'mvMap',
-    version: 1,
-    kind: 'causal',
-    children: [],
-    isKeyed: true,
+    ...keyedType('mvMap', parts),
     view: mapView<string, DotFun<T>, readonly T[]>({
       shows: state => cell.view(state).length > 0,
       value: cell.view,

@@ -5,7 +5,7 @@
 import type { Json, Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import type { Crdt } from './contract'
-import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
+import { type DotFun, dotFunType, liveEntries, overwrite, plainValues } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
 /** The state of an `mvRegister`: the writes that no later write has seen. */
@@ -54,8 +54,7 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
     ),
     edit: scope => ({ set: value => overwrite(scope, rule.store(value), 0) }),
     stamped: false,
-    writeValue: (writer, value) => writer.value(value),
-    readValue: reader => reader.value() as T,
+    ...plainValues,
   })
   return { ...type, isRegister: true, ...(options && { schema: options.schema }) }
 }

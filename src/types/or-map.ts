@@ -14,7 +14,7 @@ import {
   type Value,
 } from './contract'
 import { dotEntry, emptyDotFun, replacing } from './dot-fun'
-import { checkKey, type DotMap, keyScope, textMapParts, withSize } from './dot-map'
+import { checkKey, type DotMap, keyedType, keyScope, textMapParts, withSize } from './dot-map'
 import { type ProductState, productParts } from './product'
 import {
   deletionMarks,
@@ -112,13 +112,9 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOp
   }
 
   return {
-    ...parts,
-    tag: 'orMap',
-    version: 1,
-    kind: 'causal',
+    ...keyedType('orMap', parts),
     children: [['', child]],
     withChild: (other: AnyCausalCrdt) => orMap(other, options),
-    isKeyed: true,
     view,
     edit,
   }

@@ -8,6 +8,7 @@
 import { checkValue } from '../codec/check-value'
 import { isPlainObject } from '../codec/value'
 import { InvariantError, show, showKind } from '../core/base/error'
+import { hasMethod, isObject } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import type { KeyOf } from './contract'
 
@@ -94,12 +95,10 @@ function* compareMaps(now: MapLike, next: MapLike): Iterable<string> {
 
 function* compareSets(now: SetLike, next: SetLike): Iterable<Scalar> {
   for (const element of now.keys()) if (!next.has(element)) yield element
-  for (const element of next.keys())
-    if ((typeof element === 'object' && element !== null) || !now.has(element)) yield element
+  for (const element of next.keys()) if (isObject(element) || !now.has(element)) yield element
 }
 
 // Views of maps and sets are not instances of Map and Set, so they are recognized by their methods.
 function hasMethods(value: unknown, ...names: readonly string[]): value is object {
-  if (typeof value !== 'object' || value === null) return false
-  return names.every(name => typeof (value as Record<string, unknown>)[name] === 'function')
+  return isObject(value) && names.every(name => hasMethod(value, name))
 }

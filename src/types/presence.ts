@@ -8,7 +8,7 @@ import type { Json, Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import { countLeading } from '../core/collections/search'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
-import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite, removeLive } from './dot-fun'
+import { type DotFun, dotFunType, isLive, liveEntries, overwrite, plainValues, removeLive } from './dot-fun'
 import { joinLongDotFuns } from './long-dot-fun'
 
 /** The state of `presence`: the filled slots, each with the timestamp of its last write. */
@@ -49,14 +49,14 @@ export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaI
  * @see docs/types/presence.md
  */
 export function presence<T extends Storable = Json>(): Presence<T> {
-  const type = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
+  const type: Presence<T> = dotFunType<T, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>>({
     tag: 'presence',
     view: slots,
     edit(scope) {
       const own = ownSlot(scope)
       return {
         set: value => overwrite(own, checkValue(value), scope.stamp),
-        leave: () => emitClear(own, { bottom: emptyDotFun<T>(), clear: removeLive }),
+        leave: () => emitClear(own, type),
         evict(beforeMs) {
           const before = firstStamp(beforeMs)
           const old = scope.peek().filter(entry => entry.id !== scope.writer && isLive(entry) && entry.stamp < before)
@@ -65,8 +65,7 @@ export function presence<T extends Storable = Json>(): Presence<T> {
       }
     },
     stamped: true,
-    writeValue: (writer, value) => writer.value(value),
-    readValue: reader => reader.value() as T,
+    ...plainValues,
   })
   return { ...type, join: joinLongDotFuns, hasSlots: true }
 }

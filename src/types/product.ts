@@ -55,22 +55,16 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
     alive: state => children.some((child, i) => child.alive(state[i])),
     compact: (state, horizon) => build(state, (child, i) => child.compact(state[i], horizon)),
     since: (newer, older, gap) => build(bottom, (child, i) => child.since(newer[i], older[i], gap)),
-    ...(children.every(child => child.at !== undefined)
-      ? {
-          at: (state: ProductState, seen: CausalContext, isExact: boolean) =>
-            build(bottom, (child, i) => child.at?.(state[i], seen, isExact)),
-          remembersAll: (state: ProductState) => children.every((child, i) => child.remembersAll?.(state[i]) === true),
-          selects: children.every(child => child.selects),
-        }
-      : {}),
-    ...(children.some(child => child.withoutHistory !== undefined)
-      ? {
-          withoutHistory: (state: ProductState) =>
-            build(state, (child, i) =>
-              child.withoutHistory === undefined ? state[i] : child.withoutHistory(state[i]),
-            ),
-        }
-      : {}),
+    ...(children.every(child => child.at) && {
+      at: (state: ProductState, seen: CausalContext, isExact: boolean) =>
+        build(bottom, (child, i) => child.at?.(state[i], seen, isExact)),
+      remembersAll: (state: ProductState) => children.every((child, i) => child.remembersAll?.(state[i]) === true),
+      selects: children.every(child => child.selects),
+    }),
+    ...(children.some(child => child.withoutHistory) && {
+      withoutHistory: (state: ProductState) =>
+        build(state, (child, i) => (child.withoutHistory === undefined ? state[i] : child.withoutHistory(state[i]))),
+    }),
     write(writer, state) {
       writer.beginTuple()
       for (let i = 0; i < children.length; i++) (children[i] as AnyCrdt).write(writer, state[i])

@@ -8,7 +8,7 @@ import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
 import { checkValue } from '../codec/check-value'
 import type { Storable } from '../codec/value'
-import type { Crdt, Scope } from './contract'
+import { type Crdt, latticeParts, type Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
 import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
 
@@ -61,17 +61,11 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
   const rule = valueRule<T>(options?.schema)
   const bottom = emptyDotFun<T>()
   const type: Register<T> = {
-    tag: 'register',
-    version: 1,
-    kind: 'lattice',
-    children: [],
-    bottom,
+    ...latticeParts('register', bottom),
     join: (a, b) => (wins(b, a) ? b : a),
     view: ([write]) => (write !== undefined && rule.shows(write) ? (write.value as T) : first),
     edit: scope => ({ set: value => emitWrite(scope, rule.store(value)) }),
-    clear: () => bottom,
     alive: ([write]) => write !== undefined,
-    compact: state => state,
     since: (newer, older, { selects, claimed }) =>
       (selects ? newer.some(write => hasSeen(claimed, write.id, write.counter)) : wins(newer, older)) ? newer : bottom,
     write: (writer, state) => writer.dots(state, true, ({ value }) => writer.value(value)),

@@ -2,10 +2,9 @@
 
 import { hasSeen } from '../clocks/causal-context'
 import type { Scalar } from '../core/collections/key'
-import { setView } from './champ-view'
-import type { Crdt, Scope } from './contract'
-import { type DotFun, dotFunType, emptyDotFun, isLive, liveEntries, overwrite } from './dot-fun'
-import { checkElement, type DotMap, dotMapParts, keyScope, withSize } from './dot-map'
+import type { Crdt } from './contract'
+import { type DotFun, dotFunType, isLive, liveEntries, overwrite } from './dot-fun'
+import { type DotMap, toggleSet } from './dot-map'
 
 /**
  * The state of a `removeWinsSet`: for each element, the adds (true) and deletes (false) that no later write has seen.
@@ -52,34 +51,11 @@ export interface RemoveWinsSet<Element extends Scalar>
  * @see docs/types/remove-wins-set.md
  */
 export function removeWinsSet<Element extends Scalar>(): RemoveWinsSet<Element> {
-  const flag = removeWinsFlag()
-  const parts = dotMapParts<Element, RemoveWinsFlag>(flag, () => true)
-  const view = setView<Element, DotFun<boolean>>({ shows: isOn })
-  return {
-    ...parts,
-    tag: 'removeWinsSet',
-    version: 1,
-    kind: 'causal',
-    children: [],
-    isKeyed: true,
-    view,
-    // Removes alone keep no map key present: compaction drops them.
-    alive: state => view(state).size > 0,
-    edit(scope) {
-      const at = (element: Element): Scope<DotFun<boolean>> => keyScope(scope, flag, checkElement(element))
-      const write = (element: Element, on: boolean): void => overwrite(at(element), on, 0)
-      const remove = (element: Element): void => write(element, false)
-      return withSize(() => view(scope.read()).size, {
-        add: element => write(element, true),
-        delete: remove,
-        remove,
-        has: element => isOn(at(element).peek()),
-        clear() {
-          for (const element of view(scope.read())) write(element, false)
-        },
-      })
-    },
-  }
+  const set = toggleSet<Element, DotFun<boolean>>('removeWinsSet', removeWinsFlag(), (cell, on) =>
+    overwrite(cell, on, 0),
+  )
+  // Removes alone keep no map key present, because compaction drops them.
+  return { ...set, alive: state => set.view(state).size > 0 }
 }
 
 type RemoveWinsFlag = Crdt<DotFun<boolean>, boolean, (on: boolean) => void, 'causal'>
@@ -99,9 +75,9 @@ function removeWinsFlag(): RemoveWinsFlag {
     compact(state, horizon) {
       const live = liveEntries(state)
       // A remove may hide a concurrent add, so it is dropped only when all writes of the element are stable.
-      const goes = live.length > 0 && !isOn(state) && live.every(({ id, counter }) => hasSeen(horizon, id, counter))
-      if (!goes) return state
-      return live.length === state.length ? emptyDotFun() : state.filter(entry => !isLive(entry))
+      const isObsolete =
+        live.length > 0 && !isOn(state) && live.every(({ id, counter }) => hasSeen(horizon, id, counter))
+      return isObsolete ? state.filter(entry => !isLive(entry)) : state
     },
   })
 }

@@ -1,7 +1,5 @@
-/** A counter that goes up and down. A reset removes only the counts that it has seen. */
-import { emptyReplicaMap } from '../clocks/replica-map'
 import { type Crdt, emitClear } from './contract'
-import { addCount, type CounterRow, type CounterState, checkStep, clearRows, counterType } from './counter-rows'
+import { addCount, type CounterState, checkStep, counterType } from './counter-rows'
 
 /** The state of a `resettableCounter`: one row for each replica that ever wrote. */
 export type ResettableCounterState = CounterState
@@ -18,8 +16,6 @@ export interface ResettableCounterEdit {
 
 /** The type that {@link resettableCounter} returns. */
 export interface ResettableCounter extends Crdt<ResettableCounterState, number, ResettableCounterEdit, 'causal'> {}
-
-const rows = { bottom: /* @__PURE__ */ emptyReplicaMap<CounterRow>(), clear: clearRows }
 
 // Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline. The join keeps the
 // later of each, so a reset needs no new row.
@@ -49,5 +45,5 @@ export function resettableCounter(): ResettableCounter {
 const descriptor: ResettableCounter = /* @__PURE__ */ counterType('resettableCounter', scope => ({
   increment: (by = 1) => addCount(scope, checkStep(by)),
   decrement: (by = 1) => addCount(scope, -checkStep(by)),
-  reset: () => emitClear(scope, rows),
+  reset: () => emitClear(scope, descriptor),
 }))

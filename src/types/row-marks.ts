@@ -7,7 +7,7 @@
 
 import { hasSeen } from '../clocks/causal-context'
 import { compareDots, type Dot, isCounter } from '../clocks/dot'
-import type { Reader, Writer } from '../codec/format'
+import { checkStamp, type Reader, type Writer } from '../codec/format'
 import { type ConflictRule, marking } from './conflict-rule'
 import type { AnyCausalCrdt, Horizon, Scope } from './contract'
 import { type DotEntry, dotEntry, isLive, liveEntries, replacing } from './dot-fun'
@@ -142,8 +142,7 @@ function readMark(reader: Reader, entry: Mark): Mark {
   if (kind >= kinds.length) reader.refuse('a row mark from 0 to 3', kind)
   const mark = dotEntry(entry.id, entry.counter, 0, kinds[kind])
   if (mark.value !== 'deleted') return mark
-  const time = reader.uint()
-  if (time > reader.stampMax) reader.refuse(`a clock stamp of at most ${reader.stampMax}`, time, 'limit')
+  const time = checkStamp(reader, reader.uint())
   const covers = reader.list(() => reader.tuple(() => ({ id: reader.id(), counter: reader.uint() })))
   reader.memory?.take(48 * covers.length)
   const isValid = covers.every(

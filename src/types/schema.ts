@@ -79,7 +79,8 @@ function ask(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
   if (!('then' in result)) return result
   throw new InvariantError(
     'argument',
-    `A schema must be synchronous, got a promise from ${schema['~standard'].vendor}. Run async checks before the change.`,
+    `A schema must be synchronous, got a promise from ${schema['~standard'].vendor}. ` +
+      'Run async checks before the change.',
   )
 }
 

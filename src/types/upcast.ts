@@ -7,6 +7,7 @@
 
 import { valuesEqual } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
+import { isObject } from '../core/base/objects'
 import { mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
 import { hiddenIn } from './view-source'
@@ -14,7 +15,7 @@ import { hiddenIn } from './view-source'
 /** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
 
-// Source: Greg Young's book "Versioning in an Event Sourced System" (2016). We upcast the view instead of each event,
+// Source: "Versioning in an Event Sourced System" (`Young`, 2016). We upcast the view instead of each event,
 // once per version of the state.
 /**
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
@@ -43,12 +44,11 @@ export function upcast<T extends AnyCrdt, Next>(type: T, upcaster: (value: Value
   const compute = (state: State<T>): Next => {
     const original = type.view(state) as Value<T>
     const value = upcaster(original)
-    if (typeof value === 'object' && value !== null && mayCarry(type)) originals.set(value, original)
+    if (isObject(value) && mayCarry(type)) originals.set(value, original)
     return value
   }
   const memoized = memoByIdentity(compute as (state: object) => Next)
-  const view = (state: State<T>): Next =>
-    typeof state === 'object' && (state as unknown) !== null ? memoized(state as object) : compute(state)
+  const view = (state: State<T>): Next => (isObject(state) ? memoized(state as object) : compute(state))
   return {
     ...type,
     isUpcast: true,

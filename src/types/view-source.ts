@@ -1,6 +1,7 @@
 /** The view of a record links to its carried fields, so that `reconcile` can copy data that the view does not show. */
 
 import { OnObject } from '../core/base/attached'
+import { isObject } from '../core/base/objects'
 import type { CarriedField } from './carried'
 
 /** The hidden data of a record's view, with which `reconcile` also copies its carried fields. */
@@ -29,7 +30,7 @@ export function withSource<View extends object>(view: View, source: ViewSource |
 
 /** Returns undefined for anything but the view of a record. */
 export function sourceOf(value: unknown): ViewSource | undefined {
-  return typeof value === 'object' && value !== null ? Link.read(value) : undefined
+  return isObject(value) ? Link.read(value) : undefined
 }
 
 /** Returns the outermost carried fields behind a view, at any depth. */
@@ -38,7 +39,7 @@ export function hiddenIn(view: unknown): readonly CarriedField[] {
   // The loop also visits what it adds.
   const parts = new Set([view])
   for (const part of parts) {
-    if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) continue
+    if (!isObject(part) || ArrayBuffer.isView(part)) continue
     for (const field of sourceOf(part)?.carried ?? []) fields.push(field)
     const items = part as Partial<Set<unknown>>
     for (const item of typeof items.values === 'function' ? items.values() : Object.values(part)) parts.add(item)

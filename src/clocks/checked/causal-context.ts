@@ -3,25 +3,12 @@
  */
 
 import type { CausalContext } from '../causal-context'
-import * as core from '../causal-context'
+import * as contexts from '../causal-context'
 import { counterMax } from '../dot'
 import { contextInput, readRangeEnd, readRangeStart } from '../input/contexts'
 import { readId, readInteger } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { VersionVector } from '../version-vector'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedRangeContext = core.rangeContext
-const uncheckedHasSeen = core.hasSeen
-const uncheckedJoinContexts = core.joinContexts
-const uncheckedContextLeq = core.contextLeq
-const uncheckedContextsDisjoint = core.contextsDisjoint
-const uncheckedSubtractContexts = core.subtractContexts
-const uncheckedPrefixOf = core.prefixOf
-const uncheckedHighestOf = core.highestOf
-const uncheckedVersionOf = core.versionOf
-const uncheckedContextOf = core.contextOf
-const uncheckedCountDots = core.countDots
 
 /**
  * Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive.
@@ -40,7 +27,7 @@ export function rangeContext(id: string, from: number, to: number): CausalContex
   const first = readRangeStart(from, replica)
   // A range that ends just before its start is empty, such as 1 to 0 for a replica without writes.
   const last = readRangeEnd(to === Number.POSITIVE_INFINITY ? counterMax : to, replica, first - 1)
-  return last < first ? core.emptyContext() : uncheckedRangeContext(replica, first, last)
+  return last < first ? contexts.emptyContext() : contexts.rangeContext(replica, first, last)
 }
 
 /**
@@ -56,7 +43,7 @@ export function rangeContext(id: string, from: number, to: number): CausalContex
 export function hasSeen(context: CausalContext, id: string, counter: number): boolean {
   const { name } = contextInput
   const wanted = readInteger(counter, name, { part: 'a counter' })
-  return uncheckedHasSeen(contextInput.read(context), readId(id, name), wanted)
+  return contexts.hasSeen(contextInput.read(context), readId(id, name), wanted)
 }
 
 /**
@@ -84,7 +71,7 @@ export function addRange(context: CausalContext, id: string, from: number, to: n
  * ```
  */
 export function joinContexts(a: CausalContext, b: CausalContext): CausalContext {
-  return uncheckedJoinContexts(contextInput.read(a), contextInput.read(b))
+  return contexts.joinContexts(contextInput.read(a), contextInput.read(b))
 }
 
 /**
@@ -98,7 +85,7 @@ export function joinContexts(a: CausalContext, b: CausalContext): CausalContext 
  * ```
  */
 export function contextLeq(a: CausalContext, b: CausalContext): boolean {
-  return uncheckedContextLeq(contextInput.read(a), contextInput.read(b))
+  return contexts.contextLeq(contextInput.read(a), contextInput.read(b))
 }
 
 /**
@@ -112,7 +99,7 @@ export function contextLeq(a: CausalContext, b: CausalContext): boolean {
  * ```
  */
 export function contextsDisjoint(a: CausalContext, b: CausalContext): boolean {
-  return uncheckedContextsDisjoint(contextInput.read(a), contextInput.read(b))
+  return contexts.contextsDisjoint(contextInput.read(a), contextInput.read(b))
 }
 
 /**
@@ -126,7 +113,7 @@ export function contextsDisjoint(a: CausalContext, b: CausalContext): boolean {
  * ```
  */
 export function subtractContexts(a: CausalContext, b: CausalContext): CausalContext {
-  return uncheckedSubtractContexts(contextInput.read(a), contextInput.read(b))
+  return contexts.subtractContexts(contextInput.read(a), contextInput.read(b))
 }
 
 /**
@@ -140,7 +127,7 @@ export function subtractContexts(a: CausalContext, b: CausalContext): CausalCont
  * ```
  */
 export function prefixOf(context: CausalContext, id: string): number {
-  return uncheckedPrefixOf(contextInput.read(context), readId(id, contextInput.name))
+  return contexts.prefixOf(contextInput.read(context), readId(id, contextInput.name))
 }
 
 /**
@@ -154,7 +141,7 @@ export function prefixOf(context: CausalContext, id: string): number {
  * ```
  */
 export function highestOf(context: CausalContext, id: string): number {
-  return uncheckedHighestOf(contextInput.read(context), readId(id, contextInput.name))
+  return contexts.highestOf(contextInput.read(context), readId(id, contextInput.name))
 }
 
 /**
@@ -172,7 +159,7 @@ export function highestOf(context: CausalContext, id: string): number {
  * @see docs/deltas-and-sync.md
  */
 export function versionOf(context: CausalContext): VersionVector {
-  return uncheckedVersionOf(contextInput.read(context))
+  return contexts.versionOf(contextInput.read(context))
 }
 
 /**
@@ -187,7 +174,7 @@ export function versionOf(context: CausalContext): VersionVector {
  */
 export function contextOf(vector: VectorLike): CausalContext {
   // The result is checked too, since a vector clock may count beyond the largest dot.
-  return contextInput.read(uncheckedContextOf(vectorInput.read(vector)))
+  return contextInput.read(contexts.contextOf(vectorInput.read(vector)))
 }
 
 /**
@@ -201,5 +188,5 @@ export function contextOf(vector: VectorLike): CausalContext {
  * ```
  */
 export function countDots(context: CausalContext): number {
-  return uncheckedCountDots(contextInput.read(context))
+  return contexts.countDots(contextInput.read(context))
 }

@@ -3,12 +3,8 @@
  */
 
 import type { Dot } from '../dot'
-import * as core from '../dot'
+import * as dots from '../dot'
 import { readDot } from '../input/dots'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedDotText = core.dotText
-const uncheckedCompareDots = core.compareDots
 
 /**
  * Formats a dot as `counter@replica`.
@@ -21,7 +17,7 @@ const uncheckedCompareDots = core.compareDots
  * ```
  */
 export function dotText(of: Dot): string {
-  return uncheckedDotText(readDot(of))
+  return dots.dotText(readDot(of))
 }
 
 /**
@@ -35,5 +31,5 @@ export function dotText(of: Dot): string {
  * ```
  */
 export function compareDots(a: Dot, b: Dot): number {
-  return uncheckedCompareDots(readDot(a), readDot(b))
+  return dots.compareDots(readDot(a), readDot(b))
 }

@@ -3,14 +3,8 @@
  */
 
 import type { Stamp } from '../hlc'
-import * as core from '../hlc'
+import * as hlc from '../hlc'
 import { readStamp } from '../input/stamps'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedHlcTick = core.hlcTick
-const uncheckedHlcReceive = core.hlcReceive
-const uncheckedHlcParts = core.hlcParts
-const uncheckedHlcAhead = core.hlcAhead
 
 /**
  * Returns the stamp of the next local event, such as sending a message.
@@ -31,7 +25,7 @@ const uncheckedHlcAhead = core.hlcAhead
  * ```
  */
 export function hlcTick(last: Stamp, nowMs: number): Stamp {
-  return uncheckedHlcTick(readStamp(last), nowMs)
+  return hlc.hlcTick(readStamp(last), nowMs)
 }
 
 /**
@@ -46,7 +40,7 @@ export function hlcTick(last: Stamp, nowMs: number): Stamp {
  * ```
  */
 export function hlcReceive(last: Stamp, received: Stamp, nowMs: number): Stamp {
-  return uncheckedHlcReceive(readStamp(last), readStamp(received), nowMs)
+  return hlc.hlcReceive(readStamp(last), readStamp(received), nowMs)
 }
 
 /**
@@ -60,7 +54,7 @@ export function hlcReceive(last: Stamp, received: Stamp, nowMs: number): Stamp {
  * ```
  */
 export function hlcParts(of: Stamp): { readonly wallMs: number; readonly logical: number } {
-  return uncheckedHlcParts(readStamp(of))
+  return hlc.hlcParts(readStamp(of))
 }
 
 /**
@@ -78,5 +72,5 @@ export function hlcParts(of: Stamp): { readonly wallMs: number; readonly logical
  * ```
  */
 export function hlcAhead(of: Stamp, nowMs: number): number {
-  return uncheckedHlcAhead(readStamp(of), nowMs)
+  return hlc.hlcAhead(readStamp(of), nowMs)
 }

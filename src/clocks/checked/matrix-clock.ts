@@ -8,14 +8,8 @@ import { readEpoch, readMatrix, readMembership } from '../input/matrices'
 import { readId } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { MatrixClock, Membership } from '../matrix-clock'
-import * as core from '../matrix-clock'
+import * as matrices from '../matrix-clock'
 import type { VersionVector } from '../version-vector'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedMatrixUpdate = core.matrixUpdate
-const uncheckedJoinMatrices = core.joinMatrices
-const uncheckedStableVector = core.stableVector
-const uncheckedIsStable = core.isStable
 
 /**
  * Records that replica `id` acknowledged the version vector `seen` in `epoch`.
@@ -36,7 +30,7 @@ const uncheckedIsStable = core.isStable
  * ```
  */
 export function matrixUpdate(matrix: MatrixClock, epoch: number, id: string, seen: VectorLike): MatrixClock {
-  return uncheckedMatrixUpdate(readMatrix(matrix), readEpoch(epoch), readId(id, 'Matrix clock'), vectorInput.read(seen))
+  return matrices.matrixUpdate(readMatrix(matrix), readEpoch(epoch), readId(id, 'Matrix clock'), vectorInput.read(seen))
 }
 
 /**
@@ -50,7 +44,7 @@ export function matrixUpdate(matrix: MatrixClock, epoch: number, id: string, see
  * ```
  */
 export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
-  return uncheckedJoinMatrices(readMatrix(a), readMatrix(b))
+  return matrices.joinMatrices(readMatrix(a), readMatrix(b))
 }
 
 /**
@@ -73,7 +67,7 @@ export function joinMatrices(a: MatrixClock, b: MatrixClock): MatrixClock {
  * @see docs/compaction.md
  */
 export function stableVector(matrix: MatrixClock, membership: Membership): VersionVector {
-  return uncheckedStableVector(readMatrix(matrix), readMembership(membership))
+  return matrices.stableVector(readMatrix(matrix), readMembership(membership))
 }
 
 /**
@@ -91,5 +85,5 @@ export function stableVector(matrix: MatrixClock, membership: Membership): Versi
  * ```
  */
 export function isStable(matrix: MatrixClock, membership: Membership, dot: Dot): boolean {
-  return uncheckedIsStable(readMatrix(matrix), readMembership(membership), readDot(dot))
+  return matrices.isStable(readMatrix(matrix), readMembership(membership), readDot(dot))
 }

@@ -4,10 +4,7 @@
 
 import { readId } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
-import * as core from '../replica-id'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedReplicaIdParts = core.replicaIdParts
+import * as ids from '../replica-id'
 
 /**
  * Splits a replica id into its name and incarnation.
@@ -21,5 +18,5 @@ const uncheckedReplicaIdParts = core.replicaIdParts
  * ```
  */
 export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly incarnation: number } {
-  return uncheckedReplicaIdParts(core.replicaId(readId(id, 'replicaIdParts')))
+  return ids.replicaIdParts(ids.replicaId(readId(id, 'replicaIdParts')))
 }

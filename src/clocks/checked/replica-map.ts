@@ -2,18 +2,12 @@
  * The public functions on replica maps. Each checks its arguments, then calls `../replica-map.ts`.
  */
 
+import { isObject } from '../../core/base/objects'
 import { mapReader, readPairs } from '../input/maps'
 import { checkTheSource, hasFields, readId, refuseClock } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
 import type { ReplicaMap } from '../replica-map'
-import * as core from '../replica-map'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedGetOf = core.getOf
-const uncheckedSetOf = core.setOf
-const uncheckedReplicaMapOf = core.replicaMapOf
-const uncheckedJoinReplicaMaps = core.joinReplicaMaps
-const uncheckedMapReplicas = core.mapReplicas
+import * as maps from '../replica-map'
 
 /**
  * Returns the value for a replica id, or `undefined`.
@@ -27,7 +21,7 @@ const uncheckedMapReplicas = core.mapReplicas
  * ```
  */
 export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | undefined {
-  return uncheckedGetOf(readMap(map), readId(id, name))
+  return maps.getOf(readMap(map), readId(id, name))
 }
 
 /**
@@ -42,7 +36,7 @@ export function getOf<Value>(map: ReplicaMap<Value>, id: ReplicaId): Value | und
  * ```
  */
 export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value): ReplicaMap<Value> {
-  return uncheckedSetOf(readMap(map), readId(id, name), value)
+  return maps.setOf(readMap(map), readId(id, name), value)
 }
 
 /**
@@ -57,8 +51,8 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
  * ```
  */
 export function replicaMapOf<Value>(entries: Iterable<readonly [ReplicaId, Value]>): ReplicaMap<Value> {
-  const isIterable = typeof entries === 'object' && entries !== null && Symbol.iterator in entries
-  return isIterable ? uncheckedReplicaMapOf(readPairs<Value>(entries, name)) : readMap<Value>(entries)
+  const isIterable = isObject(entries) && Symbol.iterator in entries
+  return isIterable ? maps.replicaMapOf(readPairs<Value>(entries, name)) : readMap<Value>(entries)
 }
 
 /**
@@ -80,7 +74,7 @@ export function joinReplicaMaps<Value>(
   join: (a: Value, b: Value, id: ReplicaId) => Value,
 ): ReplicaMap<Value> {
   requireFunction(join, 'Pass a function that merges two values.')
-  return uncheckedJoinReplicaMaps(readMap(a), readMap(b), join)
+  return maps.joinReplicaMaps(readMap(a), readMap(b), join)
 }
 
 /**
@@ -98,7 +92,7 @@ export function mapReplicas<Value, Next>(
   change: (value: Value, id: ReplicaId) => Next | undefined,
 ): ReplicaMap<Next> {
   requireFunction(change, 'Pass a function that returns the new value.')
-  return uncheckedMapReplicas(readMap(map), change)
+  return maps.mapReplicas(readMap(map), change)
 }
 
 const name = 'Replica map'
@@ -115,7 +109,7 @@ const anyMapInput = /* @__PURE__ */ mapReader<unknown>({
 function readMap<Value>(map: ReplicaMap<Value>): ReplicaMap<Value> {
   const input: unknown = map
   // A large map was sorted when it was built, and any values will do.
-  if (core.isLargeMap(input) || anyMapInput.isValid(input)) return map
+  if (maps.isLargeMap(input) || anyMapInput.isValid(input)) return map
   // Since any values will do, a damaged `{ ids, values }` would pass as a plain object with those two replicas.
   if (hasFields(input) && (Object.hasOwn(input, 'ids') || Object.hasOwn(input, 'values'))) {
     if (!Array.isArray(input.ids) || Array.isArray(input.ids[0]))

@@ -5,13 +5,7 @@
 import { readId } from '../input/scalars'
 import { type VectorLike, vectorInput } from '../input/vectors'
 import type { Order, VersionVector } from '../version-vector'
-import * as core from '../version-vector'
-
-// The build does not let a public function call another function of the same name.
-const uncheckedCounterOf = core.counterOf
-const uncheckedJoinVersions = core.joinVersions
-const uncheckedVersionLeq = core.versionLeq
-const uncheckedCompareVersions = core.compareVersions
+import * as vectors from '../version-vector'
 
 /**
  * Returns the counter of a replica, or 0 if the vector has none.
@@ -24,7 +18,7 @@ const uncheckedCompareVersions = core.compareVersions
  * ```
  */
 export function counterOf(vector: VectorLike, id: string): number {
-  return uncheckedCounterOf(vectorInput.read(vector), readId(id, vectorInput.name))
+  return vectors.counterOf(vectorInput.read(vector), readId(id, vectorInput.name))
 }
 
 /**
@@ -38,7 +32,7 @@ export function counterOf(vector: VectorLike, id: string): number {
  * ```
  */
 export function joinVersions(a: VectorLike, b: VectorLike): VersionVector {
-  return uncheckedJoinVersions(vectorInput.read(a), vectorInput.read(b))
+  return vectors.joinVersions(vectorInput.read(a), vectorInput.read(b))
 }
 
 /**
@@ -52,7 +46,7 @@ export function joinVersions(a: VectorLike, b: VectorLike): VersionVector {
  * ```
  */
 export function versionLeq(a: VectorLike, b: VectorLike): boolean {
-  return uncheckedVersionLeq(vectorInput.read(a), vectorInput.read(b))
+  return vectors.versionLeq(vectorInput.read(a), vectorInput.read(b))
 }
 
 /**
@@ -66,5 +60,5 @@ export function versionLeq(a: VectorLike, b: VectorLike): boolean {
  * ```
  */
 export function compareVersions(a: VectorLike, b: VectorLike): Order {
-  return uncheckedCompareVersions(vectorInput.read(a), vectorInput.read(b))
+  return vectors.compareVersions(vectorInput.read(a), vectorInput.read(b))
 }

@@ -4,7 +4,7 @@
  * A map that is already valid is returned as it is. Long arrays and the nodes of a large map are checked only once, so
  * a chain of calls pays only for the parts that are new.
  */
-import { heapPart } from '../../core/base/heap-size'
+import { hasClass, heapPart } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
 import type { ReplicaId } from '../replica-id'
 import { eachReplica, foldReplicasOnce, isLargeMap, type ReplicaMap, replicaMapOf } from '../replica-map'
@@ -113,7 +113,7 @@ function entriesIn(input: unknown, kind: MapKind<unknown>): Iterable<readonly [u
         )
       return Array.from(ids, (id, i) => [id, values[i]])
     }
-    if (isPlain(input)) return Object.entries(input)
+    if (!hasClass(input)) return Object.entries(input)
     // The views of replicated maps are not instances of Map.
     if (typeof input.get === 'function' && Symbol.iterator in input) return readPairs(input, kind.name)
   }
@@ -126,12 +126,6 @@ export function readPairs<Value>(input: object, clock: string): [ReplicaId, Valu
     if (!Array.isArray(pair) || pair.length < 2) refuseClock(clock, 'an entry', pair, 'Pass [id, value] pairs.')
     return [readId(pair[0], clock), pair[1] as Value]
   })
-}
-
-/** Returns true for an object literal of any realm, and false for a Date, a Promise and other instances. */
-function isPlain(input: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(input)
-  return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
 /** Converts a map to a plain object. An id such as `__proto__` becomes an ordinary property. */

@@ -3,7 +3,9 @@
  *
  * Each `clock` parameter is the name that starts an error message, such as "Vector clock".
  */
+
 import { InvariantError, show, showKind } from '../../core/base/error'
+import { isObject } from '../../core/base/objects'
 import type { ReplicaId } from '../replica-id'
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -19,7 +21,7 @@ export function refuseClock(clock: string, expected: string, got: unknown, remed
 
 /** Returns true for an object of any class, except an array. */
 export function hasFields(input: unknown): input is Fields {
-  return typeof input === 'object' && input !== null && !Array.isArray(input)
+  return isObject(input) && !Array.isArray(input)
 }
 
 /** Returns true for a number that is an integer from `min` to `max`. */

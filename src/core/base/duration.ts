@@ -3,7 +3,9 @@
  *
  * Months and years are not supported, because their length varies. Neither are sums such as `1h30m`.
  */
+
 import { invariant, show } from './error'
+import { isUint } from './objects'
 
 /** A number of milliseconds, or a number with a unit: `'250ms'`, `'10s'`, `'1.5m'`, `'2h'`, `'1d'`. */
 export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`
@@ -28,9 +30,12 @@ const textForm = /^([0-9]{1,15})(?:\.([0-9]{1,6}))?(ms|s|m|h|d)$/
  */
 export function duration(length: Duration): number {
   const ms = typeof length === 'number' ? length : typeof length === 'string' ? parse(length) : NaN
-  invariant(Number.isSafeInteger(ms) && ms >= 0, 'duration', () => {
+  invariant(isUint(ms), 'duration', () => {
     const came = Number.isNaN(ms) ? '' : `, which is ${ms} ms`
-    return `Duration: expected a whole number of milliseconds of at least 0, or a string such as "250ms", "10s", "5m", "2h" or "1d", got ${show(length)}${came}.`
+    return (
+      'Duration: expected a whole number of milliseconds of at least 0, or a string such as "250ms", "10s", ' +
+      `"5m", "2h" or "1d", got ${show(length)}${came}.`
+    )
   })
   return ms
 }

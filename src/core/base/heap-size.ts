@@ -59,7 +59,7 @@ function sizeOfObject(of: Fields): number {
 }
 
 /**
- * Recognizes the nodes of persistent trees. User values and single writes are plain objects, possibly of another realm.
+ * Returns true for a class instance, such as a tree node, and false for a plain object of any realm.
  */
 export function hasClass(of: object): boolean {
   const prototype = Object.getPrototypeOf(of) as object | null

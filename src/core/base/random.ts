@@ -7,7 +7,9 @@
  * Source: `sfc32` by Chris Doty-Humphrey (PractRand 0.94), with 128 bits of state and a period of at least 2^32. Our
  * seeding differs: 53 bits of seed, then 15 discarded draws.
  */
+
 import { invariant, show } from './error'
+import { isUint } from './objects'
 
 /** The immutable state of a seeded random number generator: four 32-bit integers. Do not use it for secrets. */
 export interface Random {
@@ -35,7 +37,7 @@ const twoTo32 = 4294967296
  * ```
  */
 export function randomFrom(seed: number): Random {
-  invariant(Number.isSafeInteger(seed) && seed >= 0, 'argument', () => {
+  invariant(isUint(seed), 'argument', () => {
     return `Random: the seed must be a safe integer of at least 0, got ${show(seed)}.`
   })
   return warmedUp(0, seed | 0, Math.floor(seed / twoTo32) | 0)

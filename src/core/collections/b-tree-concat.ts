@@ -2,9 +2,8 @@
  * Slices and concatenates B+trees in O(log n). The results share nodes with the inputs. To split a tree, use two
  * slices.
  */
-import { type BTree, requireRange, treeOf } from './b-tree'
+import { type BTree, bTreeSplice, requireRange, treeOf } from './b-tree'
 import { type BTreeNode, combined, innerOf, rootOf } from './b-tree-node'
-import { spliceNode } from './b-tree-splice'
 
 /**
  * Returns the items from `from` up to but not including `to` as a tree, or the same tree for the full range. O(log n).
@@ -24,11 +23,9 @@ export function bTreeSlice<Item, Sum>(
   from: number,
   to: number = tree.root.count,
 ): BTree<Item, Sum> {
-  const { measure, root } = tree
-  requireRange(root.count, from, to - from)
-  if (from === 0 && to === root.count) return tree
-  const start = rootOf(measure, spliceNode(measure, root, to, root.count - to, [], null), null)
-  return treeOf(measure, rootOf(measure, spliceNode(measure, start, 0, from, [], null), null))
+  const { count } = tree.root
+  requireRange(count, from, to - from)
+  return bTreeSplice(bTreeSplice(tree, to, count - to), 0, from)
 }
 
 /**

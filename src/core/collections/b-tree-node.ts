@@ -125,10 +125,9 @@ export function settled<Item, Sum>(
   const out: BTreeNode<Item, Sum>[] = []
   for (const next of nodes) {
     const last = out[out.length - 1]
-    if (last !== undefined && (isSmall(last) || isSmall(next))) {
-      out.pop()
-      for (const merged of combined(measure, last, next, owner)) out.push(merged)
-    } else out.push(next)
+    if (last !== undefined && (isSmall(last) || isSmall(next)))
+      out.splice(-1, 1, ...combined(measure, last, next, owner))
+    else out.push(next)
   }
   return out
 }
@@ -162,4 +161,19 @@ function parted<Slot>(slots: readonly Slot[], appended: boolean): Slot[][] {
     parts.push(slots.slice(Math.floor((n * i) / pieces), Math.floor((n * (i + 1)) / pieces)))
   }
   return parts
+}
+
+/** Returns the items of the leaf that contains an index, and the offset in that leaf. */
+export function leafAt<Item>(
+  root: BTreeNode<Item, unknown>,
+  index: number,
+): { readonly items: readonly Item[]; readonly offset: number } {
+  let node = root
+  let offset = index
+  while (node.height > 0) {
+    let i = 0
+    while (offset >= node.kids[i]!.count) offset -= node.kids[i++]!.count
+    node = node.kids[i]!
+  }
+  return { items: node.items, offset }
 }

@@ -4,8 +4,10 @@
  * A search uses either a running sum (to find the 1,000th visible character) or the order of sorted items. Unsorted
  * items cannot be searched.
  */
+
 import { type BTreeReading, requireRange } from './b-tree'
-import type { BTreeNode, Measure } from './b-tree-node'
+import { type BTreeNode, leafAt, type Measure } from './b-tree-node'
+import { bisect } from './search'
 
 /** The result of `bTreeSearch`: an item, its index, and the sum of the items before it. */
 export interface Found<Item, Sum> {
@@ -135,18 +137,6 @@ function lastItem<Item>(of: BTreeNode<Item, unknown>): Item {
   return node.items[node.items.length - 1] as Item
 }
 
-/** Returns the first index below `length` for which `holds` is true, or `length`. */
-function bisect(length: number, holds: (index: number) => boolean): number {
-  let low = 0
-  let high = length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (holds(middle)) high = middle
-    else low = middle + 1
-  }
-  return low
-}
-
 // An iterator keeps the version that it started with, and finds each leaf in O(log n). Its result is undefined if an
 // editor changes the tree meanwhile.
 
@@ -204,19 +194,4 @@ export function* bTreeItemsBackward<Item>(
     for (let i = offset; i >= start; i--) yield items[i] as Item
     at -= offset - start + 1
   }
-}
-
-/** Returns the items of the leaf that contains an index, and the offset in that leaf. */
-function leafAt<Item>(
-  root: BTreeNode<Item, unknown>,
-  index: number,
-): { readonly items: readonly Item[]; readonly offset: number } {
-  let node = root
-  let offset = index
-  while (node.height > 0) {
-    let i = 0
-    while (offset >= node.kids[i]!.count) offset -= node.kids[i++]!.count
-    node = node.kids[i]!
-  }
-  return { items: node.items, offset }
 }

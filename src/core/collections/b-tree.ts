@@ -6,7 +6,7 @@
  * cheaper. Equal content may have different shapes, so compare items instead of nodes.
  */
 import { invariant, show } from '../base/error'
-import { type BTreeNode, leavesOf, type Measure, rootOf } from './b-tree-node'
+import { type BTreeNode, leafAt, leavesOf, type Measure, rootOf } from './b-tree-node'
 import { spliceRoot } from './b-tree-splice'
 
 export type { BTreeNode, Measure } from './b-tree-node'
@@ -67,15 +67,9 @@ export function bTreeSize(tree: { readonly root: BTreeNode<unknown, unknown> }):
  * ```
  */
 export function bTreeGet<Item>(tree: { readonly root: BTreeNode<Item, unknown> }, index: number): Item | undefined {
-  let node = tree.root
-  if (!(index >= 0 && index < node.count)) return undefined
-  let left = index
-  while (node.height > 0) {
-    let i = 0
-    while (left >= node.kids[i]!.count) left -= node.kids[i++]!.count
-    node = node.kids[i]!
-  }
-  return node.items[left]
+  if (!(index >= 0 && index < tree.root.count)) return undefined
+  const { items, offset } = leafAt(tree.root, index)
+  return items[offset]
 }
 
 /**

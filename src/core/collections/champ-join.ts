@@ -150,12 +150,15 @@ function joinAlike(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
     slots[i] = joined
   }
   if (slots === undefined) return a
-  if (isShrunk) return shrunk(a, slots)
+  if (isShrunk) return canonicalNode(a, slots)
   return isB ? b : champNode(a.dataMap, a.nodeMap, slots, size, null)
 }
 
-/** Restores the canonical form after entries were removed or sub-nodes shrank below two entries. */
-function shrunk(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
+/**
+ * Rebuilds a node from edited copies of its slots. It drops entries whose value is undefined and empty sub-nodes, and
+ * inlines sub-nodes with one entry.
+ */
+export function canonicalNode(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
   const draft: Draft = { dataMap: 0, nodeMap: 0, data: [], nodes: [], size: 0 }
   let dataAt = 0
   let nodeAt = dataLength(shape)

@@ -5,6 +5,8 @@
  * stop early read from a source. Any other use fills it once. As a Proxy, it does not support `structuredClone`.
  */
 
+import { arrayIndex } from '../base/objects'
+
 export interface ArraySource<Item> {
   readonly length: number
   at(index: number): Item
@@ -54,9 +56,9 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
   },
   get(items, key, array: Items) {
     const { source } = this
-    if (source !== null && typeof key === 'string') {
+    if (source !== null) {
       if (key === 'length') return source.length
-      const index = indexOf(key)
+      const index = arrayIndex(key)
       if (index >= 0) return index < source.length ? source.at(index) : undefined
     }
     if (key === tagKey) return this.tag
@@ -69,7 +71,7 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
   },
   has(items, key) {
     const { source } = this
-    const index = typeof key === 'string' ? indexOf(key) : -1
+    const index = arrayIndex(key)
     return source !== null && index >= 0 ? index < source.length : key in items
   },
   ownKeys(items) {
@@ -198,9 +200,4 @@ function iterator({ length }: Reading, valueAt: (index: number) => unknown): unk
     __proto__: Object.getPrototypeOf([].values()) as object,
     next: () => (index < length ? { value: valueAt(index++), done: false } : { value: undefined, done: true }),
   }
-}
-
-/** Parses a property name as an array index, or returns -1. */
-function indexOf(key: string): number {
-  return /^(0|[1-9]\d*)$/.test(key) ? Number(key) : -1
 }

@@ -7,7 +7,9 @@
  *
  * A log's fields may contain entries of other versions, so compare logs by their entries.
  */
+
 import { invariant, show } from '../base/error'
+import { bisect } from './search'
 
 /** An immutable list that grows at the end and can drop entries at the start. */
 export interface Log<Entry> {
@@ -164,14 +166,7 @@ export function logRelease<Entry>(log: Log<Entry>): Log<Entry> {
  */
 export function logFindLast<Entry>(log: Log<Entry>, isUpTo: (entry: Entry) => boolean): number {
   const start = log.dropped % chunkSize
-  let low = 0
-  let high = log.length
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2)
-    if (isUpTo(entryAt(log, start + middle) as Entry)) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return bisect(log.length, index => !isUpTo(entryAt(log, start + index) as Entry)) - 1
 }
 
 /** The offset counts from the start of the first chunk. */

@@ -13,8 +13,7 @@ export interface OrderedMap<Value> extends ReadonlyMap<string, Value> {
   /**
    * Returns a map with `name` set to `value`.
    *
-   * @param owner the token of a builder that sets many: what it has made is changed in place. It is dropped before
-   * others see the map.
+   * @param owner A token for batch edits, as in `champUpdate`. Discard it before sharing the map.
    */
   with(name: string, value: Value, owner?: object): OrderedMap<Value>
   without(name: string): OrderedMap<Value>

@@ -20,3 +20,15 @@ export function spliced<Item>(items: readonly Item[], start: number, end: number
     ? items.toSpliced(start, end - start, ...put)
     : items.slice(0, start).concat(put, items.slice(end))
 }
+
+/** Returns the first index below `length` for which `holds` is true, or `length`. It must hold for all later ones. */
+export function bisect(length: number, holds: (index: number) => boolean): number {
+  let low = 0
+  let high = length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (holds(middle)) high = middle
+    else low = middle + 1
+  }
+  return low
+}

@@ -1,0 +1,26 @@
+/** Small checks and transformations of arbitrary values. */
+
+export function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
+}
+
+/** Returns true for a safe integer of at least 0. */
+export function isUint(value: unknown): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+/** Recognizes an object by a method. For example, the views of maps and sets are not instances of Map and Set. */
+export function hasMethod(value: unknown, name: string): boolean {
+  return typeof (value as Record<string, unknown> | undefined)?.[name] === 'function'
+}
+
+/** Returns a plain object with the same keys, and with `change` applied to each value. */
+export function mapFields(fields: object, change: (value: unknown) => unknown): object {
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, change(value)]))
+}
+
+/** Parses a property name as an array index, or returns -1. */
+export function arrayIndex(key: string | symbol): number {
+  const index = typeof key === 'string' ? Number(key) >>> 0 : -1
+  return String(index) === key ? index : -1
+}
