@@ -212,11 +212,11 @@ export function uniteRuns(a: Runs, b: Runs): Runs {
     grown[last] = b[1] as number
     return grown
   }
-  return nearEnds(a, b, uniteAllRuns)
+  return combineNearby(a, b, uniteAllRuns)
 }
 
 /** Combines `b` with only those runs of `a` that are near it. Deltas that arrive out of order leave many runs. */
-function nearEnds(a: Runs, b: Runs, combine: (a: Runs, b: Runs) => Runs): Runs {
+function combineNearby(a: Runs, b: Runs, combine: (a: Runs, b: Runs) => Runs): Runs {
   if (a.length <= b.length + 8) return combine(a, b)
   const start = runReaching(a, (b[0] ?? 0) - 1)
   const end = runReaching(a, (b.at(-1) ?? 0) + 1) + 2
@@ -267,7 +267,7 @@ function disjointRuns(a: Runs, b: Runs): boolean {
 
 /** Returns the counters of `a` that are not in `b`, or `a` itself if they share none. */
 export function subtractRuns(a: Runs, b: Runs): Runs {
-  return nearEnds(a, b, subtractAllRuns)
+  return combineNearby(a, b, subtractAllRuns)
 }
 
 function subtractAllRuns(a: Runs, b: Runs): Runs {
@@ -298,9 +298,9 @@ export function countRuns(runs: Runs): number {
 // Encoders and decoders visit dots in key order. Collecting them and sorting once builds their context in O(n log n).
 
 /** Unsorted ranges of dots, or undefined while there are none. */
-export type CollectedDots = GoneRange[] | undefined
+export type CollectedDots = DotRange[] | undefined
 
-interface GoneRange extends Dot {
+interface DotRange extends Dot {
   /** The last counter of the range. */
   readonly to: number
 }
@@ -316,7 +316,7 @@ export function collectDot(dots: CollectedDots, id: ReplicaId, counter: number, 
 export function contextOfDots(dots: CollectedDots): CausalContext {
   if (dots === undefined) return emptyContext()
   // Most often a change replaces one dot.
-  const first = dots[0] as GoneRange
+  const first = dots[0] as DotRange
   if (dots.length === 1) return rangeContext(first.id, first.counter, first.to)
   const ids: ReplicaId[] = []
   const values: number[][] = []

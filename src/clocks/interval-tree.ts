@@ -115,13 +115,13 @@ export function fill(id: IntervalId, event: IntervalEvent): IntervalEvent {
 }
 
 /** The result of `grow`. Adding a node costs more than any depth. */
-interface Grown {
+interface Growth {
   readonly event: IntervalEvent
   readonly cost: number
 }
 
 /** Adds 1 to the owned part where that enlarges the tree least. `id` must not be 0. */
-export function grow(id: IntervalId, event: IntervalEvent): Grown {
+export function grow(id: IntervalId, event: IntervalEvent): Growth {
   if (typeof event === 'number') {
     if (id === 1) return { event: event + 1, cost: 0 }
     const grown = grow(id, nodeOf(event))

@@ -37,9 +37,9 @@ interface Large<Value> extends ReplicaMap<Value> {
 }
 
 /** A map with more entries than this uses a tree. */
-const fewMax = 256
+const smallMax = 256
 
-const nothing: ReplicaMap<never> = { ids: [], values: [] }
+const emptyMap: ReplicaMap<never> = { ids: [], values: [] }
 
 /**
  * Returns the empty `ReplicaMap`, which is always the same object.
@@ -52,7 +52,7 @@ const nothing: ReplicaMap<never> = { ids: [], values: [] }
  * ```
  */
 export function emptyReplicaMap<Value>(): ReplicaMap<Value> {
-  return nothing
+  return emptyMap
 }
 
 /** A class, because `heapSize` reads `heapPart` only from class instances. */
@@ -89,14 +89,14 @@ function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
 
 function mapOf<Value>(root: Node<Value>): ReplicaMap<Value> {
   const size = sizeOfNode(root)
-  if (size <= fewMax) return entriesOf([root])
-  const tree = root.kids === undefined ? treeOfEntries(root) : root
+  if (size <= smallMax) return entriesOf([root])
+  const tree = root.children === undefined ? treeOfEntries(root) : root
   return new LargeRecord(tree as Branch<Value>) as unknown as Large<Value>
 }
 
 /** Creates a map from ids that are already sorted. O(w). */
 export function sortedReplicaMap<Value>(ids: readonly ReplicaId[], values: readonly Value[]): ReplicaMap<Value> {
-  return ids.length === 0 ? nothing : ids.length <= fewMax ? { ids, values } : mapOf({ ids, values })
+  return ids.length === 0 ? emptyMap : ids.length <= smallMax ? { ids, values } : mapOf({ ids, values })
 }
 
 /**
@@ -152,12 +152,12 @@ export function everyDifferentReplica<A, B>(
 ): boolean {
   if ((a as Large<A>)[heapPart] === undefined) {
     const { ids, values } = a
-    const few = (b as Large<B>)[heapPart] === undefined ? b : undefined
+    const small = (b as Large<B>)[heapPart] === undefined ? b : undefined
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i] as ReplicaId
       const value = values[i] as A
       // Fast path: both maps usually have the same ids.
-      const other = few?.ids[i] === id ? few.values[i] : getOf(b, id)
+      const other = small?.ids[i] === id ? small.values[i] : getOf(b, id)
       if (value !== (other as unknown) && !test(value, other, id)) return false
     }
     return true
@@ -323,7 +323,7 @@ function withChanges<Value>(
   values: readonly (Value | undefined)[],
 ): ReplicaMap<Value> {
   const root = changeIn(rootOf(map), { ids, values })
-  return root === null ? nothing : mapOf(root)
+  return root === null ? emptyMap : mapOf(root)
 }
 
 /** Maps each value, and omits entries that become `undefined`. Returns the same map if nothing changes. O(w). */
@@ -357,7 +357,7 @@ export function foldReplicasOnce<Value, Sum>(
   const fold = (node: Node<Value>): Sum => {
     const before = known.get(node)
     if (before !== undefined) return before
-    const sum = node.kids === undefined ? of(node.values) : plus(node.kids.map(fold))
+    const sum = node.children === undefined ? of(node.values) : plus(node.children.map(fold))
     known.set(node, sum)
     return sum
   }
@@ -374,11 +374,11 @@ function withLeaves<Value, Next>(
 ): ReplicaMap<Next> {
   const root = (map as Large<Value>)[heapPart]
   if (root === undefined) {
-    const few = change(map as Leaf<Value>)
-    return few === null ? nothing : few.ids.length > fewMax && few !== (map as unknown) ? mapOf(few) : few
+    const small = change(map as Leaf<Value>)
+    return small === null ? emptyMap : small.ids.length > smallMax && small !== (map as unknown) ? mapOf(small) : small
   }
   const next = mapLeaves(root, change, known)
-  return next === (root as unknown) ? (map as unknown as ReplicaMap<Next>) : next === null ? nothing : mapOf(next)
+  return next === (root as unknown) ? (map as unknown as ReplicaMap<Next>) : next === null ? emptyMap : mapOf(next)
 }
 
 function mapLeaf<Value, Next>(

@@ -11,15 +11,15 @@ import { findReplica, type ReplicaId } from './replica-id'
 export interface Leaf<Value> {
   readonly ids: readonly ReplicaId[]
   readonly values: readonly Value[]
-  readonly kids?: undefined
+  readonly children?: undefined
 }
 
-/** Nodes of one height. All ids of `kids[i]` are at least `starts[i]` and below `starts[i + 1]`. */
+/** Nodes of one height. All ids of `children[i]` are at least `starts[i]` and below `starts[i + 1]`. */
 export interface Branch<Value> {
   readonly height: number
   readonly size: number
   readonly starts: readonly ReplicaId[]
-  readonly kids: readonly Node<Value>[]
+  readonly children: readonly Node<Value>[]
 }
 
 export type Node<Value> = Leaf<Value> | Branch<Value>
@@ -32,44 +32,44 @@ class BranchRecord<Value> implements Branch<Value> {
     readonly height: number,
     readonly size: number,
     readonly starts: readonly ReplicaId[],
-    readonly kids: readonly Node<Value>[],
+    readonly children: readonly Node<Value>[],
   ) {}
 }
 
 /** Returns the number of entries in a subtree. */
 export function sizeOfNode(node: Node<unknown>): number {
-  return node.kids === undefined ? node.ids.length : node.size
+  return node.children === undefined ? node.ids.length : node.size
 }
 
 function heightOf(node: Node<unknown>): number {
-  return node.kids === undefined ? 0 : node.height
+  return node.children === undefined ? 0 : node.height
 }
 
 function startOf(node: Node<unknown>): ReplicaId {
-  return (node.kids === undefined ? node.ids : node.starts)[0] as ReplicaId
+  return (node.children === undefined ? node.ids : node.starts)[0] as ReplicaId
 }
 
 /** Returns the value for a replica id, or `undefined`. O(log w). */
 export function getIn<Value>(root: Node<Value>, id: ReplicaId): Value | undefined {
   let node = root
-  while (node.kids !== undefined) node = node.kids[kidOf(node, id)] as Node<Value>
+  while (node.children !== undefined) node = node.children[childIndex(node, id)] as Node<Value>
   const at = findReplica(node.ids, id)
   return at < 0 ? undefined : node.values[at]
 }
 
 /** The first id that is not below `id`. O(log w). */
 export function firstIn(node: Node<unknown>, id: ReplicaId): ReplicaId | undefined {
-  if (node.kids === undefined) {
+  if (node.children === undefined) {
     const at = findReplica(node.ids, id)
     return node.ids[at < 0 ? ~at : at]
   }
-  const i = kidOf(node, id)
-  const next = node.kids[i + 1]
-  return firstIn(node.kids[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
+  const i = childIndex(node, id)
+  const next = node.children[i + 1]
+  return firstIn(node.children[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
 }
 
 /** Returns the index of the only child that can contain `id`. */
-function kidOf({ starts }: Branch<unknown>, id: ReplicaId): number {
+function childIndex({ starts }: Branch<unknown>, id: ReplicaId): number {
   const at = findReplica(starts, id)
   return at >= 0 ? at : Math.max(0, ~at - 1)
 }
@@ -87,21 +87,21 @@ function rootOf<Value>(level: readonly Node<Value>[]): Node<Value> {
 
 /** Distributes entries evenly over leaves. */
 function leavesOf<Value>(entries: Leaf<Value>): Leaf<Value>[] {
-  return cut(entries.ids.length, (from, to) => partOf(entries, from, to))
+  return splitEvenly(entries.ids.length, (from, to) => partOf(entries, from, to))
 }
 
-function branchesOf<Value>(starts: readonly ReplicaId[], kids: readonly Node<Value>[]): Branch<Value>[] {
-  return cut(kids.length, (from, to) => branchOf(starts.slice(from, to), kids.slice(from, to)))
+function branchesOf<Value>(starts: readonly ReplicaId[], children: readonly Node<Value>[]): Branch<Value>[] {
+  return splitEvenly(children.length, (from, to) => branchOf(starts.slice(from, to), children.slice(from, to)))
 }
 
-function branchOf<Value>(starts: readonly ReplicaId[], kids: readonly Node<Value>[]): Branch<Value> {
+function branchOf<Value>(starts: readonly ReplicaId[], children: readonly Node<Value>[]): Branch<Value> {
   let size = 0
-  for (let i = 0; i < kids.length; i++) size += sizeOfNode(kids[i] as Node<Value>)
-  return new BranchRecord(heightOf(kids[0] as Node<Value>) + 1, size, starts, kids)
+  for (let i = 0; i < children.length; i++) size += sizeOfNode(children[i] as Node<Value>)
+  return new BranchRecord(heightOf(children[0] as Node<Value>) + 1, size, starts, children)
 }
 
 /** Splits `length` items into nodes. If several are needed, each is about three quarters full. */
-function cut<Made>(length: number, make: (from: number, to: number) => Made): Made[] {
+function splitEvenly<Made>(length: number, make: (from: number, to: number) => Made): Made[] {
   const count = length <= nodeMax ? Math.min(length, 1) : Math.ceil(length / (nodeMax * 0.75))
   return Array.from({ length: count }, (_, i) =>
     make(Math.floor((i * length) / count), Math.floor(((i + 1) * length) / count)),
@@ -110,16 +110,16 @@ function cut<Made>(length: number, make: (from: number, to: number) => Made): Ma
 
 /** Replaces the value of an id that is already in the tree. O(log w). */
 export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value): Node<Value> {
-  if (node.kids === undefined) {
+  if (node.children === undefined) {
     const values = node.values.slice()
     values[findReplica(node.ids, id)] = value
     return { ids: node.ids, values }
   }
   const { height, size, starts } = node
-  const kids = node.kids.slice()
-  const i = kidOf(node, id)
-  kids[i] = replaceIn(kids[i] as Node<Value>, id, value)
-  return new BranchRecord(height, size, starts, kids)
+  const children = node.children.slice()
+  const i = childIndex(node, id)
+  children[i] = replaceIn(children[i] as Node<Value>, id, value)
+  return new BranchRecord(height, size, starts, children)
 }
 
 /** New values, ascending by id. Undefined removes an entry. */
@@ -127,13 +127,13 @@ export type Changes<Value> = Leaf<Value | undefined>
 
 /** Applies d changes in O(d log w), and at most O(w + d). Returns null if the tree becomes empty. */
 export function changeIn<Value>(root: Node<Value>, changes: Changes<Value>): Node<Value> | null {
-  const nodes = changed(root, changes)
+  const nodes = applyChanges(root, changes)
   return nodes.length === 0 ? null : rootOf(nodes)
 }
 
 /** Applies at least one change to a node, and returns its replacements, which have the same height. */
-function changed<Value>(node: Node<Value>, changes: Changes<Value>): readonly Node<Value>[] {
-  if (node.kids === undefined) {
+function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readonly Node<Value>[] {
+  if (node.children === undefined) {
     const ids: ReplicaId[] = []
     const values: Value[] = []
     everyPair(node, changes, (id, ours, next, isChanged) => {
@@ -147,20 +147,20 @@ function changed<Value>(node: Node<Value>, changes: Changes<Value>): readonly No
     return leavesOf({ ids, values })
   }
   const starts: ReplicaId[] = []
-  const kids: Node<Value>[] = []
-  const add = (kid: Node<Value>, start: ReplicaId): void => {
+  const children: Node<Value>[] = []
+  const add = (child: Node<Value>, start: ReplicaId): void => {
     starts.push(start)
-    kids.push(kid)
+    children.push(child)
   }
-  for (let i = 0, at = 0; i < node.kids.length; i++) {
+  for (let i = 0, at = 0; i < node.children.length; i++) {
     const limit = node.starts[i + 1]
     const from = at
     while (at < changes.ids.length && (limit === undefined || (changes.ids[at] as ReplicaId) < limit)) at++
-    const kid = node.kids[i] as Node<Value>
-    if (at === from) add(kid, node.starts[i] as ReplicaId)
-    else for (const part of changed(kid, partOf(changes, from, at))) add(part, startOf(part))
+    const child = node.children[i] as Node<Value>
+    if (at === from) add(child, node.starts[i] as ReplicaId)
+    else for (const part of applyChanges(child, partOf(changes, from, at))) add(part, startOf(part))
   }
-  return branchesOf(starts, kids)
+  return branchesOf(starts, children)
 }
 
 function partOf<Value>({ ids, values }: Leaf<Value>, from: number, to: number): Leaf<Value> {
@@ -187,7 +187,7 @@ function everyPair<A, B>(
 
 /** Calls `visit` with each leaf, ascending, until it returns false. Returns whether all were visited. O(w). */
 export function everyLeaf<Value>(node: Node<Value>, visit: (leaf: Leaf<Value>) => boolean): boolean {
-  return node.kids === undefined ? visit(node) : node.kids.every(kid => everyLeaf(kid, visit))
+  return node.children === undefined ? visit(node) : node.children.every(child => everyLeaf(child, visit))
 }
 
 /** Maps each leaf, and returns null if none remains. `map` returns the same leaf to keep it, or null to remove it. */
@@ -198,24 +198,24 @@ export function mapLeaves<Value, Next>(
 ): Node<Next> | null {
   const before = known?.get(node)
   if (before !== undefined) return before
-  const next = node.kids === undefined ? map(node) : mapKids(node, map, known)
+  const next = node.children === undefined ? map(node) : mapChildren(node, map, known)
   known?.set(node, next)
   return next
 }
 
-function mapKids<Value, Next>(
+function mapChildren<Value, Next>(
   node: Branch<Value>,
   map: (leaf: Leaf<Value>) => Leaf<Next> | null,
   known?: WeakMap<Node<Value>, Node<Next> | null>,
 ): Node<Next> | null {
-  const next = node.kids.map(kid => mapLeaves(kid, map, known))
-  if (next.every((kid, i) => kid === (node.kids[i] as unknown))) return node as unknown as Node<Next>
-  const kids = next.filter(kid => kid !== null)
-  return kids.length === 0
+  const next = node.children.map(child => mapLeaves(child, map, known))
+  if (next.every((child, i) => child === (node.children[i] as unknown))) return node as unknown as Node<Next>
+  const children = next.filter(child => child !== null)
+  return children.length === 0
     ? null
     : branchOf(
         node.starts.filter((_, i) => next[i] !== null),
-        kids,
+        children,
       )
 }
 
@@ -232,7 +232,7 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
   let right: readonly Node<B>[] = [b]
   // Descend level by level, and drop the nodes that both trees share.
   for (let height = Math.max(heightOf(a), heightOf(b)); height > 0; height--) {
-    const [ours, theirs] = [opened(left, height), opened(right, height)]
+    const [ours, theirs] = [expandLevel(left, height), expandLevel(right, height)]
     const [inA, inB] = [new Set<unknown>(ours), new Set<unknown>(theirs)]
     left = ours.filter(node => !inB.has(node))
     right = theirs.filter(node => !inA.has(node))
@@ -243,17 +243,17 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
 }
 
 /** Replaces the nodes of one height with their children. */
-function opened<Value>(nodes: readonly Node<Value>[], height: number): readonly Node<Value>[] {
+function expandLevel<Value>(nodes: readonly Node<Value>[], height: number): readonly Node<Value>[] {
   const all: Node<Value>[] = []
   // `flatMap` is several times slower, and a server runs this for each change.
-  for (const node of nodes) all.push(...(node.kids && node.height === height ? node.kids : [node]))
+  for (const node of nodes) all.push(...(node.children && node.height === height ? node.children : [node]))
   return all
 }
 
 /** Flattens nodes into one leaf. O(w). */
 export function entriesOf<Value>(nodes: readonly Node<Value>[]): Leaf<Value> {
   const [only] = nodes
-  if (nodes.length === 1 && only?.kids === undefined) return only as Leaf<Value>
+  if (nodes.length === 1 && only?.children === undefined) return only as Leaf<Value>
   const ids: ReplicaId[] = []
   const values: Value[] = []
   const add = (leaf: Leaf<Value>): boolean => {

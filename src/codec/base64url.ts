@@ -6,7 +6,7 @@
  */
 
 const ascii = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
 export function toBase64Url(bytes: Uint8Array): string {
   const text = new Uint8Array(Math.ceil((bytes.length * 4) / 3))
@@ -15,7 +15,7 @@ export function toBase64Url(bytes: Uint8Array): string {
     // Bytes past the end read as undefined, which the bit operators treat as 0.
     const bits = ((bytes[i] as number) << 16) | ((bytes[i + 1] as number) << 8) | (bytes[i + 2] as number)
     for (let shift = 18; shift >= 0 && at < text.length; shift -= 6)
-      text[at++] = letters.charCodeAt((bits >> shift) & 63)
+      text[at++] = alphabet.charCodeAt((bits >> shift) & 63)
   }
   return ascii.decode(text)
 }
@@ -23,17 +23,17 @@ export function toBase64Url(bytes: Uint8Array): string {
 /** Returns undefined if the text is not canonical base64url. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4))
-  let [bits, held, at] = [0, 0, 0]
+  let [bits, bitCount, at] = [0, 0, 0]
   for (let i = 0; i < text.length; i++) {
-    const value = letters.indexOf(text.charAt(i))
+    const value = alphabet.indexOf(text.charAt(i))
     if (value < 0) return undefined
     bits = ((bits << 6) | value) & 0xffff
-    held += 6
-    if (held < 8) continue
-    held -= 8
-    bytes[at++] = bits >> held
+    bitCount += 6
+    if (bitCount < 8) continue
+    bitCount -= 8
+    bytes[at++] = bits >> bitCount
   }
   // The remaining bits must be zero, and fewer than one character.
-  const isWhole = held < 6 && (bits & ((1 << held) - 1)) === 0
-  return isWhole ? bytes : undefined
+  const isCanonical = bitCount < 6 && (bits & ((1 << bitCount) - 1)) === 0
+  return isCanonical ? bytes : undefined
 }

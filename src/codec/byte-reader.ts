@@ -109,16 +109,16 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   let lastStamp = 0
   let seen = emptyContext()
   /** An index of `seen`, see `manyWriters`. */
-  let seenOfMany: ReadonlyMap<ReplicaId, Runs> | undefined
+  let seenIndex: ReadonlyMap<ReplicaId, Runs> | undefined
   let names = false
   let ahead: CollectedDots
   /** The remaining budget for decompressed bytes. */
-  let room = 0
+  let bytesLeft = 0
   // Created on first use, because most messages hold no values.
   let values: ValueReader | undefined
 
   function seenOf(id: ReplicaId): Runs {
-    return (seenOfMany === undefined ? getOf(seen, id) : seenOfMany.get(id)) ?? []
+    return (seenIndex === undefined ? getOf(seen, id) : seenIndex.get(id)) ?? []
   }
 
   function valuesOf(): ValueReader {
@@ -205,14 +205,14 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     return name
   }
 
-  function unpacked(packer: Packer, bytesEach: number, lengthMax = room): PartSource {
+  function unpacked(packer: Packer, bytesEach: number, lengthMax = bytesLeft): PartSource {
     const size = uint()
     if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
-    const most = Math.min(lengthMax, Math.floor(room / bytesEach))
+    const most = Math.min(lengthMax, Math.floor(bytesLeft / bytesEach))
     const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
     if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
     at += size
-    room -= bytesEach * part.length
+    bytesLeft -= bytesEach * part.length
     const inner = emptyReader(fail)
     inner.begin(part, 0, part.length)
     return inner
@@ -252,15 +252,15 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   /**
-   * Advances to the next dot. `jump` is the zigzag difference of the counters, and `moved` means that a replica id
+   * Advances to the next dot. `jump` is the zigzag difference of the counters, and `hasId` means that a replica id
    * follows.
    */
-  function dotAt(jump: number, moved: boolean, gone: boolean): void {
+  function dotAt(jump: number, hasId: boolean, gone: boolean): void {
     const before = dotRead.id
     const counter = dotRead.counter + unzigzag(jump)
-    const of = moved ? id() : before
+    const of = hasId ? id() : before
     if (of === '') fail('malformed', 'a first dot that names its replica', jump)
-    if (moved && of === before) fail('non-canonical', 'a dot that does not repeat its replica', of)
+    if (hasId && of === before) fail('non-canonical', 'a dot that does not repeat its replica', of)
     if (counter < 1 || counter > counterMax) fail('malformed', 'a dot counter from 1 to 2^50 - 1', counter)
     dotRead.id = of
     dotRead.counter = counter
@@ -271,12 +271,13 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   /** Reads the stamp of the current dot in one of three modes. Only the lowest mode that fits is canonical. */
-  function toldStamp(told: number): number {
+  function stampInMode(stampMode: number): number {
     const sameDrift = dotRead.counter + lastDrift
-    if (told === 0) return checkedStamp(sameDrift)
+    if (stampMode === 0) return checkedStamp(sameDrift)
     const sameStamp = lastStamp
-    const of = told === 1 ? checkedStamp(sameStamp) : stamp()
-    if (of === sameDrift || (told === 2 && of === sameStamp)) fail('non-canonical', 'a stamp in its shortest form', of)
+    const of = stampMode === 1 ? checkedStamp(sameStamp) : stamp()
+    if (of === sameDrift || (stampMode === 2 && of === sameStamp))
+      fail('non-canonical', 'a stamp in its shortest form', of)
     return of
   }
 
@@ -287,7 +288,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       const head = byte()
       if (head === noDots && entries === undefined) return []
       const { id: lastId, counter: lastCounter } = dotRead
-      const told = (head >> 3) & 3
+      const stampMode = (head >> 3) & 3
       const gone = (head & 1) === 1
       let jump = (head >> 5) & 3
       if (head > 0x7f) {
@@ -300,9 +301,9 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       dotAt(jump, (head & 2) === 2, gone)
       if (entries !== undefined && compareDots({ id: lastId, counter: lastCounter }, dotRead) >= 0)
         fail('malformed', 'dots in ascending order', dotText(dotRead))
-      if (told > 2 || (told > 0 && (gone || !stamped))) fail('malformed', 'the head of a dot', head)
+      if (stampMode > 2 || (stampMode > 0 && (gone || !stamped))) fail('malformed', 'the head of a dot', head)
       const { id: of, counter } = dotRead
-      const entry = read(of, counter, gone ? goneStamp : stamped ? toldStamp(told) : 0)
+      const entry = read(of, counter, gone ? goneStamp : stamped ? stampInMode(stampMode) : 0)
       if (entries === undefined) entries = [entry]
       else entries.push(entry)
     }
@@ -330,10 +331,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       lastDrift = 0
       lastStamp = 0
       seen = emptyContext()
-      seenOfMany = undefined
+      seenIndex = undefined
       names = false
       knownIds = ahead = undefined
-      room = limits.sizeMax ?? sizeMaxDefault
+      bytesLeft = limits.sizeMax ?? sizeMaxDefault
       reader.stampMax = limits.stampMax ?? stampMax
       reader.memory = limits.memory
       reader.schemas = limits.schemas
@@ -369,7 +370,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     expect(context, isNaming) {
       seen = context
       const writers = countReplicas(context)
-      seenOfMany = writers < manyWriters || end - at < writers * bytesPerWriter ? undefined : hashed(context)
+      seenIndex = writers < manyWriters || end - at < writers * bytesPerWriter ? undefined : hashed(context)
       names = isNaming
     },
     stampMax,
@@ -383,8 +384,9 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     numbers: packer => readNumbers(reader, packer),
     text: packer => readText(reader, packer),
     unfold(elements) {
-      if (numberSize * elements > room) fail('limit', `at most ${room} more unpacked bytes`, numberSize * elements)
-      room -= numberSize * elements
+      if (numberSize * elements > bytesLeft)
+        fail('limit', `at most ${bytesLeft} more unpacked bytes`, numberSize * elements)
+      bytesLeft -= numberSize * elements
     },
     unpacked,
     left: () => end - at,

@@ -85,7 +85,7 @@ const shortMax = 32
 const longMin = 65_536
 
 /** The state of a writer. Its methods are on a prototype, because every message creates a writer. */
-interface Fields extends ByteOutput {
+interface WriterState extends ByteOutput {
   lastId: ReplicaId | undefined
   lastCounter: number
   lastDrift: number
@@ -98,39 +98,39 @@ interface Fields extends ByteOutput {
 }
 
 /** From this many ids on, a Map replaces the linear search. */
-const placesMin = 12
+const indexedMin = 12
 
 /** A stream's id lists share one map, so an entry may belong to another branch of the stream. */
-const placesOf = /* @__PURE__ */ new WeakMap<readonly ReplicaId[], Map<ReplicaId, number>>()
+const idIndexes = /* @__PURE__ */ new WeakMap<readonly ReplicaId[], Map<ReplicaId, number>>()
 
-function placeOf({ known }: Fields, id: ReplicaId): number {
-  if (known.length < placesMin) return known.indexOf(id)
-  if (!placesOf.has(known)) placesOf.set(known, new Map(known.map((name, i) => [name, i])))
-  const place = placesOf.get(known)?.get(id) ?? -1
-  return place < 0 || known[place] === id ? place : known.indexOf(id)
+function indexOfId({ known }: WriterState, id: ReplicaId): number {
+  if (known.length < indexedMin) return known.indexOf(id)
+  if (!idIndexes.has(known)) idIndexes.set(known, new Map(known.map((name, i) => [name, i])))
+  const index = idIndexes.get(known)?.get(id) ?? -1
+  return index < 0 || known[index] === id ? index : known.indexOf(id)
 }
 
-function writeId(of: Fields, id: ReplicaId): void {
-  const place = placeOf(of, id)
-  uint(of, place + 1)
-  if (place >= 0) return
-  const places = placesOf.get(of.known)?.set(id, of.known.length)
+function writeId(of: WriterState, id: ReplicaId): void {
+  const index = indexOfId(of, id)
+  uint(of, index + 1)
+  if (index >= 0) return
+  const indexes = idIndexes.get(of.known)?.set(id, of.known.length)
   if (!of.isOwn) of.known = of.known.slice()
   of.isOwn = true
   ;(of.known as ReplicaId[]).push(id)
-  if (places) placesOf.set(of.known, places)
+  if (indexes) idIndexes.set(of.known, indexes)
   uint(of, utf8Length(id))
   writeUtf8(of, id)
 }
 
 /** Writes a short part unchanged. A long part is compressed and preceded by its length. */
-function packed(of: Fields, part: Uint8Array, packer: Packer): void {
+function packed(of: WriterState, part: Uint8Array, packer: Packer): void {
   const out = part.length < packMin ? part : packer.pack(part, of.isQuick)
   if (part.length >= packMin) uint(of, out.length)
   writeBytes(of, out)
 }
 
-function writeStamp(to: Fields, of: number): void {
+function writeStamp(to: WriterState, of: number): void {
   const drift = of - to.lastCounter
   uint(to, zigzag(drift - to.lastDrift))
   to.lastDrift = drift
@@ -138,17 +138,29 @@ function writeStamp(to: Fields, of: number): void {
 }
 
 /** Writes the header of a dot store entry. `stamp` is -1 if the entry has none. */
-function writeHead(to: Fields, of: ReplicaId, counter: number, isGone: boolean, stamp: number, isLast: boolean): void {
-  const moved = of !== to.lastId
+function writeHead(
+  to: WriterState,
+  of: ReplicaId,
+  counter: number,
+  isGone: boolean,
+  stamp: number,
+  isLast: boolean,
+): void {
+  const hasId = of !== to.lastId
   const jump = zigzag(counter - to.lastCounter)
-  const told = stamp < 0 || stamp - counter === to.lastDrift ? 0 : stamp === to.lastStamp ? 1 : 2
+  const stampMode = stamp < 0 || stamp - counter === to.lastDrift ? 0 : stamp === to.lastStamp ? 1 : 2
   byte(
     to,
-    (isGone ? 1 : 0) | (moved ? 2 : 0) | (isLast ? 0 : 4) | (told << 3) | ((jump & 3) << 5) | (jump > 3 ? 0x80 : 0),
+    (isGone ? 1 : 0) |
+      (hasId ? 2 : 0) |
+      (isLast ? 0 : 4) |
+      (stampMode << 3) |
+      ((jump & 3) << 5) |
+      (jump > 3 ? 0x80 : 0),
   )
   if (jump > 3) uint(to, Math.floor(jump / 4))
   advanceTo(to, of, counter, isGone)
-  if (told === 2) writeStamp(to, stamp)
+  if (stampMode === 2) writeStamp(to, stamp)
   else if (stamp >= 0) {
     to.lastDrift = stamp - counter
     to.lastStamp = stamp
@@ -156,14 +168,14 @@ function writeHead(to: Fields, of: ReplicaId, counter: number, isGone: boolean, 
 }
 
 /** Makes a dot the base for the next one, and writes its replica id if that differs from the previous dot's. */
-function advanceTo(to: Fields, id: ReplicaId, counter: number, isGone: boolean): void {
+function advanceTo(to: WriterState, id: ReplicaId, counter: number, isGone: boolean): void {
   if (id !== to.lastId) writeId(to, id)
   to.lastId = id
   to.lastCounter = counter
   if (isGone) to.removed = collectDot(to.removed, id, counter)
 }
 
-const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
+const methods: ByteWriter & ThisType<ByteWriter & WriterState> = {
   uint(n) {
     uint(this, n)
   },
@@ -190,8 +202,8 @@ const methods: ByteWriter & ThisType<ByteWriter & Fields> = {
     writeStamp(this, of)
   },
   dot(of, counter, gone) {
-    const moved = of !== this.lastId
-    uint(this, 4 * zigzag(counter - this.lastCounter) + (moved ? 2 : 0) + (gone ? 1 : 0))
+    const hasId = of !== this.lastId
+    uint(this, 4 * zigzag(counter - this.lastCounter) + (hasId ? 2 : 0) + (gone ? 1 : 0))
     advanceTo(this, of, counter, gone)
   },
   numbers(numbers, packer) {

@@ -32,13 +32,13 @@ export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
 }
 
 /** The root value, for the error message, and the remaining budget of arrays and objects. */
-interface Whole {
+interface Check {
   readonly value: unknown
   readonly depthMax: number
   left: number
 }
 
-function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
+function copy(value: unknown, depthLeft: number, whole: Check): unknown {
   if (isScalar(value)) return value === 0 ? 0 : value
   const isArray = Array.isArray(value)
   if (!isArray && !isPlainObject(value))
@@ -56,7 +56,7 @@ function copy(value: unknown, depthLeft: number, whole: Whole): unknown {
 const isValidDate = (value: unknown): value is Date => isDate(value) && Number.isFinite(+value)
 
 /** The advice for each kind of value that cannot be stored, keyed as in `kindOf`. */
-const instead: Readonly<Record<string, string>> = {
+const remedies: Readonly<Record<string, string>> = {
   undefined: 'Leave the field out or use null',
   'a hole of a sparse array': 'Use null',
   'a bigint': 'Use a number or String(value)',
@@ -69,16 +69,16 @@ const instead: Readonly<Record<string, string>> = {
   'a View': 'Use JSON.parse(JSON.stringify(view))',
 }
 
-function usual(what: string): string {
+function defaultRemedy(what: string): string {
   if (/Buffer$/.test(what)) return 'Use new Uint8Array(buffer)'
   if (/(Array|DataView)$/.test(what)) return 'Use new Uint8Array(array.buffer, array.byteOffset, array.byteLength)'
   return /(Blob|File)$/.test(what) ? 'Use new Uint8Array(await blob.arrayBuffer())' : 'Use a plain object'
 }
 
 /** Throws an error that names the first part of a value that cannot be saved. */
-function refuseValue({ value: whole, depthMax }: Whole): never {
+function refuseValue({ value: whole, depthMax }: Check): never {
   const path: (string | number)[] = []
-  const above: unknown[] = []
+  const ancestors: unknown[] = []
   let left = valueSizeMax
 
   function search(value: unknown): void {
@@ -90,14 +90,14 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
   }
 
   function searchWithin(value: Readonly<Record<string, unknown>>): void {
-    const first = above.indexOf(value)
+    const first = ancestors.indexOf(value)
     if (first >= 0) {
       const target = first === 0 ? 'the whole value' : `\`${pathText(path.slice(0, first))}\``
       refuse('a cycle', value, `It leads back to ${target}: save an id instead`)
     }
-    if (above.length === depthMax) refuse(`more than ${depthMax} levels of nesting`, value, 'Use a flatter value')
+    if (ancestors.length === depthMax) refuse(`more than ${depthMax} levels of nesting`, value, 'Use a flatter value')
     if (--left < 0) refuse(`more than ${valueSizeMax} arrays and records`, value, 'Split the value')
-    above.push(value)
+    ancestors.push(value)
     // The keys of an array include its holes.
     for (const key of Array.isArray(value) ? value.keys() : Object.keys(value).sort()) {
       path.push(key)
@@ -106,12 +106,12 @@ function refuseValue({ value: whole, depthMax }: Whole): never {
       search(value[key])
       path.pop()
     }
-    above.pop()
+    ancestors.pop()
   }
 
-  function refuse(what: string, got: unknown, fix = instead[what] ?? usual(what)): never {
-    const place = path.length === 0 ? '' : ` in \`${pathText(path)}\``
-    throw new InvariantError('value', `Cannot save ${what}${place}. ${fix}. Nothing was written.`, got)
+  function refuse(what: string, got: unknown, fix = remedies[what] ?? defaultRemedy(what)): never {
+    const where = path.length === 0 ? '' : ` in \`${pathText(path)}\``
+    throw new InvariantError('value', `Cannot save ${what}${where}. ${fix}. Nothing was written.`, got)
   }
 
   search(whole)

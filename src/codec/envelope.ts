@@ -42,13 +42,13 @@ export function unseal<Body>(
   if (bytes[0] !== magic) throw new DecodeError('malformed', 0, `the magic byte ${magic}`, bytes[0])
   const version = bytes[1] as number
   if (version < 1 || version > 3) throw new DecodeError('version', 1, 'version 1 to 3', version)
-  const came = uint32At(bytes, 2)
+  const storedFingerprint = uint32At(bytes, 2)
   // The checksum comes first, so that a corrupt fingerprint is not reported as another type.
-  const [sum, told] = [checksum(bytes, headerSize, bytes.length, came), uint32At(bytes, 6)]
-  if (told !== sum) throw new DecodeError('checksum', 6, `the checksum ${sum}`, told)
-  const readBody = came === fingerprint ? read : readOther?.(came)
+  const [sum, storedSum] = [checksum(bytes, headerSize, bytes.length, storedFingerprint), uint32At(bytes, 6)]
+  if (storedSum !== sum) throw new DecodeError('checksum', 6, `the checksum ${sum}`, storedSum)
+  const readBody = storedFingerprint === fingerprint ? read : readOther?.(storedFingerprint)
   if (readBody === undefined)
-    throw new DecodeError('type', 2, `data of the type ${shape} (fingerprint ${fingerprint})`, came)
+    throw new DecodeError('type', 2, `data of the type ${shape} (fingerprint ${fingerprint})`, storedFingerprint)
   return lend(bytes, headerSize, bytes.length, limits, [], reader => {
     const body = readBody(reader)
     if (+reader.takeBytes(0, 2) !== version - 1)

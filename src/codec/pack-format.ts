@@ -13,7 +13,7 @@ export const matchMin = 3
 export const matchMax = 258
 /** The longest code. A length code, its 5 extra bits and a distance code must fit in the 25 bits of one read. */
 export const codeBits = 10
-export const codePlaces = 1 << codeBits
+export const tableSize = 1 << codeBits
 /** Each power of two is divided among 2^2 length symbols, or 2^1 distance symbols. */
 export const lengthSplit = 2
 export const distanceSplit = 1
@@ -36,8 +36,8 @@ export function extraBits(symbol: number, split: number): number {
  * Returns each symbol's first index in the 10-bit lookup table of its code. The last two items are the ends of both
  * tables.
  */
-export function placesOf(codes: Uint8Array): Int32Array {
-  const places = new Int32Array(allSymbols + 2)
+export function tableOffsets(codes: Uint8Array): Int32Array {
+  const offsets = new Int32Array(allSymbols + 2)
   const lengthOf = (symbol: number): number => codes[symbol] as number
   const used: number[] = []
   codes.forEach((length, symbol) => {
@@ -45,8 +45,8 @@ export function placesOf(codes: Uint8Array): Int32Array {
   })
   for (const symbol of used.sort((a, b) => lengthOf(a) - lengthOf(b))) {
     const end = symbol < mainSymbols ? allSymbols : allSymbols + 1
-    places[symbol] = places[end] as number
-    ;(places[end] as number) += codePlaces >> lengthOf(symbol)
+    offsets[symbol] = offsets[end] as number
+    ;(offsets[end] as number) += tableSize >> lengthOf(symbol)
   }
-  return places
+  return offsets
 }

@@ -31,7 +31,7 @@ export function symbolOf(n: number, split: number): number {
 }
 
 /** Builds hash chains: for each offset, the previous offset with the same hash of 3, 4 and 5 bytes, or -1. O(n). */
-export function chains(bytes: Uint8Array): readonly Int32Array[] {
+export function hashChains(bytes: Uint8Array): readonly Int32Array[] {
   const tables = (size: number): Int32Array[] => [3, 4, 5].map(() => new Int32Array(size).fill(-1))
   const before = tables(bytes.length)
   // Hashes have 16 bits. Short inputs get smaller tables with linear probing, which find the same offsets.
@@ -42,12 +42,12 @@ export function chains(bytes: Uint8Array): readonly Int32Array[] {
     for (let i = 0; i < 5 && at + i < bytes.length; i++) {
       hash = Math.imul(hash ^ (bytes[at + i] as number), 0x9e3779b1)
       if (i < 2) continue
-      const places = last[i - 2] as Int32Array
+      const offsets = last[i - 2] as Int32Array
       const taken = hashes[i - 2] as Int32Array
       let slot = (hash >>> 16) & mask
       while (taken[slot] !== hash >>> 16 && taken[slot] !== -1) slot = (slot + 1) & mask
-      ;(before[i - 2] as Int32Array)[at] = places[slot] as number
-      places[slot] = at
+      ;(before[i - 2] as Int32Array)[at] = offsets[slot] as number
+      offsets[slot] = at
       taken[slot] = hash >>> 16
     }
   }
@@ -59,7 +59,12 @@ export function chains(bytes: Uint8Array): readonly Int32Array[] {
  *
  * Returns the best step at each offset: its length in the low 9 bits (1 for a literal), and its distance above them.
  */
-export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: Uint8Array, depth: number): Int32Array {
+export function optimalParse(
+  bytes: Uint8Array,
+  before: readonly Int32Array[],
+  codes: Uint8Array,
+  depth: number,
+): Int32Array {
   const size = bytes.length
   const steps = new Int32Array(size).fill(1)
   const costs = new Int32Array(size + 1)
@@ -101,16 +106,16 @@ export function parse(bytes: Uint8Array, before: readonly Int32Array[], codes: U
 }
 
 /** The size of the greedy parse's hash table, as a power of two. */
-const skimBits = (size: number): number => (size > 0x10000 ? 17 : 14)
+const greedyHashBits = (size: number): number => (size > 0x10000 ? 17 : 14)
 
 /**
  * A greedy parse that tries only the previous occurrence of the same 4 bytes, and skips faster while nothing matches.
  * O(n). It is ten times as fast as the optimal parse, whose output is a fifth smaller.
  */
-export function skim(bytes: Uint8Array): Int32Array {
+export function greedyParse(bytes: Uint8Array): Int32Array {
   const size = bytes.length
   const steps = new Int32Array(size).fill(1)
-  const bits = skimBits(size)
+  const bits = greedyHashBits(size)
   const last = new Int32Array(1 << bits).fill(-1)
   const view = new DataView(bytes.buffer, bytes.byteOffset, size)
   let distance = 1

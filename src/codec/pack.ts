@@ -14,12 +14,12 @@ import {
   mainSymbols,
   matchMin,
   packed,
-  placesOf,
   repeat,
   repeatMax,
   repeatMin,
+  tableOffsets,
 } from './pack-format'
-import { chains, parse, skim, symbolOf } from './pack-match'
+import { greedyParse, hashChains, optimalParse, symbolOf } from './pack-match'
 import { unpack } from './unpack'
 
 /** Shorter input stays uncompressed, because the code lengths alone take about 50 bytes. */
@@ -42,7 +42,7 @@ const quickMax = 1024 * 1024
 export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
   const size = bytes.length
   const isStored = size < packedMin || size >= packed || (isQuick === true && (size < quickMin || size > quickMax))
-  const small = isStored ? undefined : fold(bytes, isQuick === true || size > thoroughMax)
+  const small = isStored ? undefined : compress(bytes, isQuick === true || size > thoroughMax)
   if (small !== undefined) return small
   const stored = new Uint8Array(size + 1)
   stored.set(bytes, 1)
@@ -50,20 +50,20 @@ export function pack(bytes: Uint8Array, isQuick?: boolean): Uint8Array {
 }
 
 /** Returns undefined if the result would not be shorter than the input. */
-function fold(bytes: Uint8Array, isQuick: boolean): Uint8Array | undefined {
+function compress(bytes: Uint8Array, isQuick: boolean): Uint8Array | undefined {
   const counts = new Int32Array(allSymbols)
-  const symbols = symbolsOf(bytes, isQuick ? skim(bytes) : cheapest(bytes), counts)
+  const symbols = symbolsOf(bytes, isQuick ? greedyParse(bytes) : cheapest(bytes), counts)
   return write(bytes.length, symbols, codesOf(counts))
 }
 
 /** Runs the optimal parse in two passes. */
 function cheapest(bytes: Uint8Array): Int32Array {
-  const before = chains(bytes)
+  const before = hashChains(bytes)
   // The first estimate: actual byte frequencies, and equal frequencies for all lengths and distances.
   const counts = new Int32Array(allSymbols).fill((bytes.length >> 6) + 1, literals)
   for (const byte of bytes) (counts[byte] as number)++
-  symbolsOf(bytes, parse(bytes, before, codesOf(counts), depths[0]), counts.fill(0))
-  return parse(bytes, before, codesOf(counts), depths[1])
+  symbolsOf(bytes, optimalParse(bytes, before, codesOf(counts), depths[0]), counts.fill(0))
+  return optimalParse(bytes, before, codesOf(counts), depths[1])
 }
 
 /** The lengths of both codes. */
@@ -105,13 +105,13 @@ function write(size: number, symbols: readonly number[], codes: Uint8Array): Uin
   // Writes past the end are ignored. Such a result is too long, and is discarded below.
   const out = new Uint8Array(size)
   let length = 0
-  let held = 0
+  let bitCount = 0
   let bits = 0
   const put = (value: number, count: number): void => {
     bits = (bits << count) | value
-    for (held += count; held >= 8; ) {
-      held -= 8
-      out[length++] = bits >> held
+    for (bitCount += count; bitCount >= 8; ) {
+      bitCount -= 8
+      out[length++] = bits >> bitCount
     }
   }
   put((packed + size) >> 16, 16)
@@ -124,17 +124,17 @@ function write(size: number, symbols: readonly number[], codes: Uint8Array): Uin
     if (at - start < repeatMin) at = start
     else put(repeat + at - start - repeatMin, 8)
   }
-  const places = placesOf(codes)
+  const offsets = tableOffsets(codes)
   for (let i = 0; i < symbols.length; i++) {
     const symbol = (symbols[i] as number) & 511
     const length = codes[symbol] as number
-    put((places[symbol] as number) >> (codeBits - length), length)
+    put((offsets[symbol] as number) >> (codeBits - length), length)
     if (symbol < literals) continue
     const extra =
       symbol < mainSymbols ? extraBits(symbol - literals, lengthSplit) : extraBits(symbol - mainSymbols, distanceSplit)
     put((symbols[i] as number) >> 9, extra)
   }
-  put(0, -held & 7)
+  put(0, -bitCount & 7)
   return length < out.length ? out.slice(0, length) : undefined
 }
 

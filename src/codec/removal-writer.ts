@@ -14,19 +14,19 @@ const trash = 1
 export function removesOnly(write: (writer: Writer) => void): boolean {
   let adds = false
   /** Undefined outside a live entry. Inside one, true once it has written any payload. */
-  let isTold: boolean | undefined
-  const tell = (isRemoval: boolean): void => {
-    if (!isRemoval || isTold === undefined) adds = true
-    isTold = true
+  let hasPayload: boolean | undefined
+  const notePayload = (isRemoval: boolean): void => {
+    if (!isRemoval || hasPayload === undefined) adds = true
+    hasPayload = true
   }
   const writer: Writer = Object.assign(sizeWriter(), {
-    value: (of: unknown) => tell(of === false),
-    optional: (of: unknown) => tell(of === undefined),
+    value: (of: unknown) => notePayload(of === false),
+    optional: (of: unknown) => notePayload(of === undefined),
     text: (of: string) => {
       if (of.length > 0) adds = true
     },
     uint: (of: number) => {
-      if (isTold !== undefined) tell(isTold || of === trash)
+      if (hasPayload !== undefined) notePayload(hasPayload || of === trash)
     },
     // A sequence that inserts elements starts with a list of their writers. A struct lists its fields as pairs.
     list: <Item>(items: readonly Item[], each: (item: Item, index: number) => void) => {
@@ -43,11 +43,11 @@ export function removesOnly(write: (writer: Writer) => void): boolean {
     ) {
       for (const entry of entries) {
         if (entry.stamp < 0) continue
-        const outer = isTold
-        isTold = false
+        const outer = hasPayload
+        hasPayload = false
         each(entry, writer)
-        if (!isTold) adds = true
-        isTold = outer
+        if (!hasPayload) adds = true
+        hasPayload = outer
       }
     },
   })

@@ -7,7 +7,6 @@
 import {
   allSymbols,
   codeBits,
-  codePlaces,
   distanceSplit,
   extraBits,
   lengthSplit,
@@ -15,9 +14,10 @@ import {
   mainSymbols,
   matchMin,
   packed,
-  placesOf,
   repeat,
   repeatMin,
+  tableOffsets,
+  tableSize,
 } from './pack-format'
 
 type Fail = (expected: string, got: unknown) => never
@@ -26,7 +26,7 @@ type Fail = (expected: string, got: unknown) => never
  * The largest expansion per input byte. A match of 258 bytes takes at least 7 bits, so 8 bits yield at most 294.9
  * bytes.
  */
-const unfoldMax = 295
+const expansionMax = 295
 
 /** Matches up to this length are copied byte by byte. */
 const byHandMax = 24
@@ -34,20 +34,20 @@ const byHandMax = 24
 const pairsMin = 4096
 
 /** Larger buffers are not reused. */
-const lentMax = 256 * 1024
+const reusedMax = 256 * 1024
 
 /** Reuses one scratch buffer, because touching fresh memory takes as long as decompressing. */
-function memoryLender(): (size: number) => Uint8Array {
-  let lent = new Uint8Array(0)
+function scratchBuffer(): (size: number) => Uint8Array {
+  let buffer = new Uint8Array(0)
   return size => {
-    if (size > lentMax) return new Uint8Array(size)
-    if (size > lent.length) lent = new Uint8Array(Math.min(2 * size, lentMax))
-    return lent.subarray(0, size)
+    if (size > reusedMax) return new Uint8Array(size)
+    if (size > buffer.length) buffer = new Uint8Array(Math.min(2 * size, reusedMax))
+    return buffer.subarray(0, size)
   }
 }
 
-const inputMemory = /* @__PURE__ */ memoryLender()
-const outputMemory = /* @__PURE__ */ memoryLender()
+const inputMemory = /* @__PURE__ */ scratchBuffer()
+const outputMemory = /* @__PURE__ */ scratchBuffer()
 
 /**
  * Decompresses `bytes[start, end)`, or calls `fail`. The result is valid until the next call. O(size).
@@ -65,7 +65,7 @@ export function unpack(bytes: Uint8Array, start: number, end: number, sizeMax: n
   const head = input.getInt32(0)
   const isStored = padded[0] === 0
   const size = isStored ? count - 1 : head - packed
-  const most = isStored ? sizeMax : Math.min(sizeMax, packed - 1, unfoldMax * count)
+  const most = isStored ? sizeMax : Math.min(sizeMax, packed - 1, expansionMax * count)
   if (size < 0 || size > most) fail(`a size up to ${most}`, size)
   if (isStored) return padded.subarray(1, count)
   const codes = new Uint8Array(allSymbols)
@@ -116,7 +116,7 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
     const extra = (entry >> 4) & 31
     // Shift in two steps, because JavaScript treats a shift by 32 as a shift by 0.
     const stop = at + value - literals + ((ahead >>> 1) >>> (31 - extra))
-    const distance = table[((ahead << extra) >>> (32 - codeBits)) + codePlaces] as number
+    const distance = table[((ahead << extra) >>> (32 - codeBits)) + tableSize] as number
     bit += used + extra + (distance & 15)
     const more = (distance >> 4) & 31
     const from = at - (distance >>> 9) - (((input.getInt32(bit >> 3) << (bit & 7)) >>> 1) >>> (31 - more))
@@ -139,15 +139,15 @@ function copy(input: DataView, start: number, limit: number, table: Int32Array, 
  * the number of literals (4), and the literals (8 each). It is 0 if the next symbol is not a literal.
  */
 function pairsOf(table: Int32Array): Int32Array {
-  const pairs = new Int32Array(codePlaces)
-  for (let place = 0; place < codePlaces; place++) {
-    const first = table[place] as number
+  const pairs = new Int32Array(tableSize)
+  for (let index = 0; index < tableSize; index++) {
+    const first = table[index] as number
     if (first >> 9 >= literals) continue
     const used = first & 15
-    const second = table[(place << used) & (codePlaces - 1)] as number
+    const second = table[(index << used) & (tableSize - 1)] as number
     const both = used + (second & 15)
     const isPair = second >> 9 < literals && both <= codeBits
-    pairs[place] = ((first >> 9) << 8) | (isPair ? ((second >> 9) << 16) | 32 | both : 16 | used)
+    pairs[index] = ((first >> 9) << 8) | (isPair ? ((second >> 9) << 16) | 32 | both : 16 | used)
   }
   return pairs
 }
@@ -174,9 +174,9 @@ function readCodes(input: DataView, limit: number, codes: Uint8Array, fail: Fail
  * must be complete, so each has at least two symbols.
  */
 function tableOf(codes: Uint8Array, fail: Fail): Int32Array {
-  const places = placesOf(codes)
-  if (places[allSymbols] !== codePlaces || places[allSymbols + 1] !== codePlaces) fail('complete codes', codes)
-  const table = new Int32Array(2 * codePlaces)
+  const offsets = tableOffsets(codes)
+  if (offsets[allSymbols] !== tableSize || offsets[allSymbols + 1] !== tableSize) fail('complete codes', codes)
+  const table = new Int32Array(2 * tableSize)
   codes.forEach((length, symbol) => {
     if (length === 0) return
     const isMain = symbol < mainSymbols
@@ -184,8 +184,8 @@ function tableOf(codes: Uint8Array, fail: Fail): Int32Array {
     const n = symbol - (isMain ? literals : mainSymbols)
     const extra = extraBits(n, split)
     const least = n < 0 ? symbol : ((n - (extra << split)) << extra) + (isMain ? literals + matchMin : 1)
-    const place = (places[symbol] as number) + (isMain ? 0 : codePlaces)
-    table.fill((least << 9) | (extra << 4) | length, place, place + (codePlaces >> length))
+    const index = (offsets[symbol] as number) + (isMain ? 0 : tableSize)
+    table.fill((least << 9) | (extra << 4) | length, index, index + (tableSize >> length))
   })
   return table
 }

@@ -34,7 +34,7 @@ export function change<T extends AnyCrdt>(
   if (type.seeding) return changeInScope(type, replica, inScope(type, recipe), options)
   const scope = openScope(type, replica, hlcTick(replica.stamp as Stamp, options?.now === undefined ? 0 : options.now))
   try {
-    return settle(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
+    return finishChange(type, replica, scope, recipe(type.edit(scope) as Edit<T>))
   } finally {
     scope.change.isOpen = false
   }
@@ -58,7 +58,7 @@ export function changeInScope<T extends AnyCrdt>(
   const make = (base: Replica<T>): readonly [Replica<T>, Delta<T>] => {
     const scope = openScope(type, base, hlcTick(base.stamp as Stamp, now))
     try {
-      return settle(type, base, scope, work(scope))
+      return finishChange(type, base, scope, work(scope))
     } finally {
       scope.change.isOpen = false
     }
@@ -75,7 +75,7 @@ export function attest<T extends AnyCrdt>(type: T, replica: Replica<T>): readonl
 }
 
 /** Finishes a change. `result` is the recipe's return value. */
-function settle<T extends AnyCrdt>(
+function finishChange<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   scope: ChangeScope,

@@ -66,7 +66,7 @@ export function decode<T extends AnyCrdt>(type: T, bytes: Uint8Array, limits: Li
   )
 }
 
-interface Past {
+interface WriterHistory {
   readonly runs: readonly number[]
   readonly marks: readonly Mark[]
 }
@@ -84,7 +84,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
           'If it came from at(), encode the original version.',
       )
   })
-  const past: ReplicaMap<Past> = {
+  const past: ReplicaMap<WriterHistory> = {
     ids,
     values: values.map((runs, i) => ({ runs, marks: chains[i] ?? [] })),
   }
@@ -121,7 +121,7 @@ export function readDelta<T extends AnyCrdt>(
   return makeDelta<T>(names === 1, seen, subtractContexts(reader.ahead(), seen), chains, latestStamp(chains), state)
 }
 
-function readPast(reader: Reader, id: ReplicaId): Past {
+function readPast(reader: Reader, id: ReplicaId): WriterHistory {
   const runs = readRuns(reader)
   let last = noMark
   const marks = reader.list(() =>

@@ -33,16 +33,16 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>,
       )
     : joinChains(target.chains, source.chains, seen)
   if (seen === target.seen) return target
-  const isNews = runs !== undefined || contextsDisjoint(target.seen, source.seen)
+  const isDisjoint = runs !== undefined || contextsDisjoint(target.seen, source.seen)
   const names = target.names && source.names
-  const seenByTarget = names ? emptyContext() : seenFor(target, source, isNews)
-  const seenBySource = names ? emptyContext() : seenFor(source, target, isNews)
+  const seenByTarget = names ? emptyContext() : seenFor(target, source, isDisjoint)
+  const seenBySource = names ? emptyContext() : seenFor(source, target, isDisjoint)
   const state = type.join(target.state, source.state, seenByTarget, seenBySource, null) as State<T>
   const ahead = aheadOf(target, source, seen)
   const stamp = Math.max(target.stamp, source.stamp)
   if (!('id' in target)) return makeDelta<T>(names, seen, ahead, chains, stamp, state)
   // An overlapping snapshot is not logged, because forwarding it would send a whole snapshot again.
-  const log = isNews || source.names ? logAfter(type, state, target.log, source) : target.log
+  const log = isDisjoint || source.names ? logAfter(type, state, target.log, source) : target.log
   return makeReplica<T>(target.id, seen, ahead, chains, stamp, state, log)
 }
 
@@ -73,8 +73,8 @@ function aheadOf(target: Delta<AnyCrdt>, source: Delta<AnyCrdt>, seen: CausalCon
 }
 
 /** Returns the context that the join needs for one operand. An empty context lets it skip the other operand's keys. */
-function seenFor(side: Delta<AnyCrdt>, other: Delta<AnyCrdt>, isNews: boolean): Seen {
+function seenFor(side: Delta<AnyCrdt>, other: Delta<AnyCrdt>, isDisjoint: boolean): Seen {
   if (side.names) return namedSeen(side.seen)
   // A version that has seen none of the other's writes or tombstones cannot remove any of them.
-  return isNews && contextsDisjoint(other.ahead, side.seen) ? emptyContext() : side.seen
+  return isDisjoint && contextsDisjoint(other.ahead, side.seen) ? emptyContext() : side.seen
 }

@@ -93,9 +93,9 @@ function editBytes(
 ): Uint8Array | undefined {
   if ((type.write as EditCodec).editDelta === undefined || state.writer !== id || state.deletions === undefined)
     return undefined
-  let place = 0
-  while (place < 0x7f && ids[place] !== id) place++
-  return place < 0x7f ? writeEditBytes(place + 1, before, mark, state) : undefined
+  let writerIndex = 0
+  while (writerIndex < 0x7f && ids[writerIndex] !== id) writerIndex++
+  return writerIndex < 0x7f ? writeEditBytes(writerIndex + 1, before, mark, state) : undefined
 }
 
 function encodeAny(
@@ -184,8 +184,9 @@ function nextEdit<T extends AnyCrdt>(
   limits: Limits,
 ): Delta<T> | undefined {
   const { editDelta } = type.read as EditCodec
-  const place = bytes[0] as number
-  const id = editDelta && stream.isOpen && place > 0 && place < 0x80 ? stream.ids[place - 1] : undefined
+  const writerIndex = bytes[0] as number
+  const id =
+    editDelta && stream.isOpen && writerIndex > 0 && writerIndex < 0x80 ? stream.ids[writerIndex - 1] : undefined
   const before = id && getOf(stream.marks, id)
   const edit = before && editDelta && readEdit(editDelta, bytes, stream.ids, id, before)
   if (!edit || edit.stamp > (limits.stampMax ?? edit.stamp)) return undefined
@@ -200,8 +201,8 @@ function decodeAny<T extends AnyCrdt>(
 ): readonly [Delta<T>, DeltaStream] {
   return lend(bytes, 0, bytes.length, limits, stream.ids, reader => {
     if (!stream.isOpen) readHeader(type, reader)
-    const place = reader.uint() - 1
-    const delta = place < 0 ? readDelta(type, reader) : readNext(type, stream, place, reader)
+    const writerIndex = reader.uint() - 1
+    const delta = writerIndex < 0 ? readDelta(type, reader) : readNext(type, stream, writerIndex, reader)
     if (reader.offset() < bytes.length) reader.refuse('the end', `${bytes.length - reader.offset()} more bytes`)
     return [delta, after(stream, reader.ids(), delta, undefined)]
   })
@@ -211,16 +212,17 @@ const noLimits: Limits = {}
 const lend = /* @__PURE__ */ readerLender()
 
 function readHeader(type: AnyCrdt, reader: ByteReader): void {
-  const [letter, version] = [reader.uint(), reader.uint()]
-  if (letter !== magic) reader.refuse(`the first byte ${magic} of a stream`, letter)
+  const [firstByte, version] = [reader.uint(), reader.uint()]
+  if (firstByte !== magic) reader.refuse(`the first byte ${magic} of a stream`, firstByte)
   if (version !== streamVersion) reader.refuse(`stream version ${streamVersion}`, version, 'version')
-  const came = reader.uint()
-  if (came !== fingerprintOf(type)) reader.refuse(`deltas of the type ${type.tag}`, came, 'type')
+  const fingerprint = reader.uint()
+  if (fingerprint !== fingerprintOf(type)) reader.refuse(`deltas of the type ${type.tag}`, fingerprint, 'type')
 }
 
-function readNext<T extends AnyCrdt>(type: T, stream: DeltaStream, place: number, reader: ByteReader): Delta<T> {
-  const id = stream.ids[place]
+function readNext<T extends AnyCrdt>(type: T, stream: DeltaStream, writerIndex: number, reader: ByteReader): Delta<T> {
+  const id = stream.ids[writerIndex]
   const before = id === undefined ? undefined : getOf(stream.marks, id)
-  if (id === undefined || before === undefined) return reader.refuse('a writer already seen on this stream', place)
+  if (id === undefined || before === undefined)
+    return reader.refuse('a writer already seen on this stream', writerIndex)
   return readNextChange(type, reader, id, before)
 }

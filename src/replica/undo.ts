@@ -59,7 +59,7 @@ export function undo<T extends AnyCrdt>(
   history: UndoHistory<T>,
   options: ChangeOptions = {},
 ): Undone<T> {
-  return cross(type, replica, history, 'undo', options)
+  return revertGroups(type, replica, history, 'undo', options)
 }
 
 /**
@@ -84,11 +84,11 @@ export function redo<T extends AnyCrdt>(
   history: UndoHistory<T>,
   options: ChangeOptions = {},
 ): Undone<T> {
-  return cross(type, replica, history, 'redo', options)
+  return revertGroups(type, replica, history, 'redo', options)
 }
 
 /** Reverts groups from one stack until the view changes, and pushes the result onto the other stack as one group. */
-function cross<T extends AnyCrdt>(
+function revertGroups<T extends AnyCrdt>(
   type: T,
   replica: Replica<T>,
   history: UndoHistory<T>,

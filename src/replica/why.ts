@@ -12,12 +12,12 @@ export function why<T extends AnyCrdt>(type: T, version: Delta<T>, path: readonl
   let at: readonly [type: AnyCrdt, state: unknown] = [type, shownState(type, version.state)]
   path.forEach((step, i) => {
     const [parent, state] = at
-    at = reasonsOf(parent).part?.(state as never, step) ?? lost(parent, path, i)
+    at = reasonsOf(parent).part?.(state as never, step) ?? refusePath(parent, path, i)
   })
   return reasonsOf(at[0]).why(at[1] as never)
 }
 
-function lost(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
+function refusePath(parent: AnyCrdt, path: readonly Scalar[], i: number): never {
   const names = shownType(parent)
     .children.map(([name]) => name)
     .filter(name => name !== '')

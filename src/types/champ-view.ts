@@ -24,10 +24,10 @@ export interface Behind<Key extends Scalar, Store, Value> {
 }
 
 /** The state of a facade. Its methods are shared, because each version that is read creates a facade. */
-interface Kept<Key extends Scalar, Store, Value> extends Behind<Key, Store, Value> {
+interface ViewState<Key extends Scalar, Store, Value> extends Behind<Key, Store, Value> {
   readonly count: (map: Champ<Key, Store>) => number
 }
-type AnyFacade = Facade<Kept<Scalar, unknown, unknown>>
+type AnyFacade = Facade<ViewState<Scalar, unknown, unknown>>
 
 /** Returns the data behind a facade, or undefined for any other object. */
 export function behindView(view: object): Behind<Scalar, unknown, unknown> | undefined {

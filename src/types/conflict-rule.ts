@@ -22,14 +22,14 @@ export interface RowOptions {
 export type ConflictRule = RowOptions['onConflict']
 
 /** Returns the checked option. */
-export function conflictRule(place: string, child: unknown, options: RowOptions | undefined): ConflictRule {
+export function conflictRule(label: string, child: unknown, options: RowOptions | undefined): ConflictRule {
   if (options === undefined) return undefined
   const isRule = ([name, rule]: [string, unknown]): boolean =>
     name === 'onConflict' && (rule === undefined || rule === 'keep' || rule === 'delete')
   invariant(
     child !== undefined && Object(options) === options && Object.entries(options).every(isRule),
     'argument',
-    () => `${place}: expected a row type and { onConflict: 'keep' | 'delete' }, got ${show(options)}.`,
+    () => `${label}: expected a row type and { onConflict: 'keep' | 'delete' }, got ${show(options)}.`,
   )
   return options.onConflict
 }

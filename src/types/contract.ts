@@ -382,16 +382,16 @@ export interface Contribution {
  * Throws unless `type` is a valid child type. The label names its parent or field. A child that is removed with its key
  * or element (`isRemoved`) must be causal.
  */
-export function checkType(place: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
+export function checkType(label: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
   if (isElement && type?.seeding)
     throw new InvariantError(
       'argument',
-      `${place}: elements cannot have initial content. Use withInitial(${place}(…), …).`,
+      `${label}: elements cannot have initial content. Use withInitial(${label}(…), …).`,
     )
   const tag = type?.tag
   if (type?.kind === 'causal' || (tag && !isRemoved)) return
   const got = tag ? `${tag}, which is a lattice and cannot be removed` : show(type)
-  throw new InvariantError('argument', `${place}: expected a type such as lwwRegister, got ${got}.`)
+  throw new InvariantError('argument', `${label}: expected a type such as lwwRegister, got ${got}.`)
 }
 
 /** Returns the members that lattices without children share. A lattice is never cleared or compacted. */

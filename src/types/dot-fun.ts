@@ -164,19 +164,19 @@ export function joinDotFuns<Value>(a: DotFun<Value>, b: DotFun<Value>, seenByA: 
     const order = orderAt(a, i, b, j)
     const ours = order <= 0 ? a[i++] : undefined
     const theirs = order >= 0 ? b[j++] : undefined
-    const stays = stayingOf(ours, theirs, seenByA, seenByB)
-    if (stays !== ours) isA = false
-    if (stays !== theirs) isB = false
-    if (stays === undefined) continue
-    if (first === undefined) first = stays
-    else if (more === undefined) more = [first, stays]
-    else more.push(stays)
+    const survivor = survivorOf(ours, theirs, seenByA, seenByB)
+    if (survivor !== ours) isA = false
+    if (survivor !== theirs) isB = false
+    if (survivor === undefined) continue
+    if (first === undefined) first = survivor
+    else if (more === undefined) more = [first, survivor]
+    else more.push(survivor)
   }
   return isA ? a : isB ? b : (more ?? (first === undefined ? none : [first]))
 }
 
 /** Returns the entry that survives a join for one dot. At least one operand has an entry. */
-function stayingOf<Value>(
+function survivorOf<Value>(
   ours: DotEntry<Value> | undefined,
   theirs: DotEntry<Value> | undefined,
   seenByA: Seen,

@@ -250,16 +250,16 @@ export function keyScope<Key extends Scalar, Child extends AnyCausalCrdt>(
   return scopeAt(scope, { key, bottom: child.bottom }, stateAt<Key, State<Child>>, deltaAt<Key, State<Child>>)
 }
 
-interface Place<Key, S> {
+interface KeyPosition<Key, S> {
   readonly key: Key
   readonly bottom: S
 }
 
-function stateAt<Key extends Scalar, S>(state: DotMap<Key, S>, { key, bottom }: Place<Key, S>): S {
+function stateAt<Key extends Scalar, S>(state: DotMap<Key, S>, { key, bottom }: KeyPosition<Key, S>): S {
   return champGet(state, key) ?? bottom
 }
 
-function deltaAt<Key extends Scalar, S>(delta: S, { key }: Place<Key, S>): DotMap<Key, S> {
+function deltaAt<Key extends Scalar, S>(delta: S, { key }: KeyPosition<Key, S>): DotMap<Key, S> {
   return champSingle(key, delta)
 }
 

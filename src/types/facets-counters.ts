@@ -93,28 +93,30 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   const state = scope.peek()
   const cleared = clearedBetween(before, after)
   const authors: ReplicaId[] = []
-  const back: Dot[] = []
+  const restoredDots: Dot[] = []
   let counted = 0
-  everyDifferentReplica(after, before, (did, was = noRow, id) => {
+  everyDifferentReplica(after, before, (written, was = noRow, id) => {
     const now = getOf(state, id) ?? noRow
-    const isCleared = did.baseAt > was.baseAt
-    const from = isCleared ? did.baseAt : was.at
-    const standsAs = restored.find({ id, counter: did.at })
-    const holder = getOf(state, standsAs.id) ?? noRow
-    const stands = id === (restored.author ?? id) && did.at > from && isOpen(holder) && standsAs.counter > holder.baseAt
+    const isCleared = written.baseAt > was.baseAt
+    const from = isCleared ? written.baseAt : was.at
+    const currentDot = restored.find({ id, counter: written.at })
+    const holder = getOf(state, currentDot.id) ?? noRow
+    const survives =
+      id === (restored.author ?? id) && written.at > from && isOpen(holder) && currentDot.counter > holder.baseAt
     // Of changes that are undone together, another replica may have cleared the first ones only.
-    const isCut = now.baseAt > from && now.baseAt < did.at
-    if (stands) {
+    const isCut = now.baseAt > from && now.baseAt < written.at
+    if (survives) {
       authors.push(id)
-      counted += did.sum - (isCut ? now.baseSum : isCleared ? did.baseSum : was.sum)
+      counted += written.sum - (isCut ? now.baseSum : isCleared ? written.baseSum : was.sum)
     }
     // If the row's earlier count survives or is restored, earlier undo steps must find it under the new write.
-    const isMoved = standsAs.id !== id || standsAs.counter > did.at
-    if (isOpen(was) && (isCleared || (stands && (was.at > now.baseAt || isMoved)))) back.push({ id, counter: was.at })
+    const isMoved = currentDot.id !== id || currentDot.counter > written.at
+    if (isOpen(was) && (isCleared || (survives && (was.at > now.baseAt || isMoved))))
+      restoredDots.push({ id, counter: was.at })
     return true
   })
-  if (authors.length === 0 && cleared === 0 && back.length === 0) return
-  if (cleared === 0 && back.length === 0) {
+  if (authors.length === 0 && cleared === 0 && restoredDots.length === 0) return
+  if (cleared === 0 && restoredDots.length === 0) {
     // If nothing is left in the rows concerned, they must not keep a key present.
     const own = mapReplicas(state, (row, id) => (authors.includes(id) ? row : undefined))
     // Undos after reloads have left rows that cancel each other out.
@@ -131,7 +133,7 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   }
   emitCount(scope, cleared - counted)
   const fresh = { id: writer, counter: (getOf(scope.peek(), writer) as CounterRow).at }
-  for (const dot of back) keepingNames(restored).note(dot, fresh)
+  for (const dot of restoredDots) keepingNames(restored).note(dot, fresh)
 }
 
 function readCount(next: unknown): number {

@@ -71,10 +71,10 @@ function undoCreation(undo: KeyUndo): void {
   const now = scope.peek()
   if (!slot.alive(now) && !isCreated(now)) return
   const creations = marksOf(now)
-  const standing = marksOf(next)
+  const remaining = marksOf(next)
     .map(mark => restored.find(mark))
     .filter(dot => holds(creations, dot))
-  const own = creations.filter(mark => standing.some(dot => dot.id === mark.id))
+  const own = creations.filter(mark => remaining.some(dot => dot.id === mark.id))
   const isOnlyOwn = own.length === creations.length
   const isRecord = isStruct(child) && restored.author === undefined
   if (isRecord || slot.rule !== undefined || isMarked(now)) {

@@ -79,10 +79,10 @@ export function addedDeletions(old: Row, next: Row): readonly Mark[] {
 /** Removes the deletion marks of a change. Returns false if it has none, or if the hidden content has been cleared. */
 export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: Row): boolean {
   const now = scope.peek()
-  const standing = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))
-  if (standing.length === 0) return false
+  const remaining = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))
+  if (remaining.length === 0) return false
   if (isCreated(next) && !marksOf(now).some(mark => holds(marksOf(next), mark))) return false
-  scope.emit(bottom.with(0, removeLive(standing)))
+  scope.emit(bottom.with(0, removeLive(remaining)))
   return true
 }
 

@@ -75,21 +75,21 @@ export function restore<Value>(
   const left = liveEntries(after)
   const find = (entry: Dot): Dot => restored.find(entry)
   const wrote = left.filter(entry => !holds(before, entry)).map(find)
-  const stands = now.filter(entry => holds(wrote, entry))
+  const remaining = now.filter(entry => holds(wrote, entry))
   const replaced = liveEntries(before).filter(entry => !holds(after, entry))
-  const isAnew = (): boolean => {
+  const hasLaterWrite = (): boolean => {
     const known = left.map(find)
     return now.some(entry => !holds(known, entry))
   }
-  if (wrote.length > 0 ? stands.length === 0 : replaced.length === 0 || isAnew()) return
+  if (wrote.length > 0 ? remaining.length === 0 : replaced.length === 0 || hasLaterWrite()) return
   // Restore in stamp order. The later dot wins a tie, so the previous winner wins again.
-  const back = [...replaced].sort((a, b) => a.stamp - b.stamp)
-  const fresh = back.map(entry => {
+  const toRestore = [...replaced].sort((a, b) => a.stamp - b.stamp)
+  const fresh = toRestore.map(entry => {
     const written = dotEntry(scope.writer, scope.take(), entry.stamp, entry.value)
     restored.note(entry, written)
     return written
   })
-  scope.emit(joinDotFuns(removeLive(stands), fresh, emptyContext(), emptyContext()))
+  scope.emit(joinDotFuns(removeLive(remaining), fresh, emptyContext(), emptyContext()))
 }
 
 export function holds(store: readonly Dot[], dot: Dot): boolean {

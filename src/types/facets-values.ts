@@ -44,13 +44,13 @@ export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterS
 
 function orderedRegisterFacets<Edit>(
   type: Crdt<OrderedRegisterState, number | undefined, Edit>,
-  way: 1 | -1,
+  sign: 1 | -1,
   write: (edit: Edit, value: number) => void,
 ): EditFacets<OrderedRegisterState> {
   return dotFunFacets(type, {
     assign(edit, next, now) {
       if (!Number.isFinite(next)) refuse('a finite number', next)
-      invariant(now === undefined || way * (next as number) > way * now, 'value', () => {
+      invariant(now === undefined || sign * (next as number) > sign * now, 'value', () => {
         return `A ${type.tag} cannot go back from ${show(now)} to ${show(next)}. Remove its key, or use an lwwRegister.`
       })
       write(edit, next as number)

@@ -9,7 +9,7 @@ import type { Crdt } from './contract'
 import { type DotFun, dotFunType, isLive, latestEntry, liveEntries } from './dot-fun'
 import { checkKey, type DotMap, keyedType, someValue, textMapParts, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
-import { lwwWriter } from './lww-writes'
+import { type Cell, lwwWriter } from './lww-writes'
 import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** The state of an `lwwMap`: for each key, the writes that no later write has seen. A delete writes undefined. */
@@ -97,8 +97,6 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
   }
   return options === undefined ? type : { ...type, schema: options.schema }
 }
-
-type Cell<T> = DotFun<T | undefined>
 
 /** Creates the type stored under each key: a register that a delete sets to undefined. */
 function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {

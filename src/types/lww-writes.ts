@@ -11,7 +11,7 @@ import type { Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, replacing } from './dot-fun'
 import type { DotMap } from './dot-map'
 
-type Cell<T> = DotFun<T | undefined>
+export type Cell<T> = DotFun<T | undefined>
 type MapScope<T> = Scope<DotMap<string, Cell<T>>>
 
 /** Fewer writes are faster one by one. */

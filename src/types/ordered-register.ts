@@ -16,12 +16,12 @@ export type OrderedRegisterState = DotFun<number>
 /** Creates the type. `sign` is 1 for a maximum and -1 for a minimum. */
 export function orderedRegister<Edit>(
   tag: string,
-  way: 1 | -1,
+  sign: 1 | -1,
   edit: (write: (value: number) => void) => Edit,
 ): Crdt<OrderedRegisterState, number | undefined, Edit, 'causal'> {
   const type = dotFunType<number, number | undefined, Edit>({
     tag,
-    view: state => furthest(state, way),
+    view: state => extremeOf(state, sign),
     edit: scope =>
       edit(value => {
         invariant(
@@ -29,8 +29,8 @@ export function orderedRegister<Edit>(
           'value',
           () => `A ${tag} needs a finite number, got ${show(value)}. Nothing was written.`,
         )
-        const now = furthest(scope.peek(), way)
-        if (now === undefined || way * value > way * now) overwrite(scope, checkValue(value), 0)
+        const now = extremeOf(scope.peek(), sign)
+        if (now === undefined || sign * value > sign * now) overwrite(scope, checkValue(value), 0)
       }),
     stamped: false,
     writeValue: (writer, value) => writer.value(value),
@@ -43,9 +43,9 @@ export function orderedRegister<Edit>(
   return { ...type, rebase: delta => delta }
 }
 
-export function furthest(state: OrderedRegisterState, way: 1 | -1): number | undefined {
+export function extremeOf(state: OrderedRegisterState, sign: 1 | -1): number | undefined {
   let best: number | undefined
   for (const { value } of liveEntries(state) as readonly { readonly value: number }[])
-    if (best === undefined || way * value > way * best) best = value
+    if (best === undefined || sign * value > sign * best) best = value
   return best
 }

@@ -61,7 +61,7 @@ export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
       accepted(schema, stored, 'its own output ')
       return stored as T
     },
-    shows: memoByIdentity((entry: { readonly value: unknown }) => ask(schema, entry.value).issues === undefined),
+    shows: memoByIdentity((entry: { readonly value: unknown }) => validate(schema, entry.value).issues === undefined),
   }
 }
 
@@ -74,7 +74,7 @@ export function shown<Entry extends { readonly value: unknown }>(
   return entries.every(mayShow) ? entries : entries.filter(mayShow)
 }
 
-function ask(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
+function validate(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
   const result = schema['~standard'].validate(value)
   if (!('then' in result)) return result
   throw new InvariantError(
@@ -85,7 +85,7 @@ function ask(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
 }
 
 function accepted(schema: StandardSchema, value: unknown, label = ''): unknown {
-  const result = ask(schema, value)
+  const result = validate(schema, value)
   if (result.issues === undefined) return result.value
   const issues = result.issues.map(({ message, path = [] }) =>
     [...path.map(step => String(typeof step === 'object' ? step.key : step)), message].join(': '),

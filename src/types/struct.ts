@@ -261,7 +261,11 @@ export function refuseUnknown(reader: Reader, name: string): never {
   return reader.refuse('fields that this program knows (a newer one wrote this: upgrade)', name, 'upgrade')
 }
 
-function refuseOther(reader: Reader, name: string, child: AnyCrdt | undefined, came: number): never {
+function refuseOther(reader: Reader, name: string, child: AnyCrdt | undefined, identity: number): never {
   if (child === undefined) refuseUnknown(reader, name)
-  return reader.refuse(`the field "${name}" to be of the type ${shapeOf(child)} (${identityOf(child)})`, came, 'type')
+  return reader.refuse(
+    `the field "${name}" to be of the type ${shapeOf(child)} (${identityOf(child)})`,
+    identity,
+    'type',
+  )
 }

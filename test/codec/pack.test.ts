@@ -4,7 +4,7 @@ import { deflateRawSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeLengths, pack } from '../../src/codec/pack'
-import { chains, parse, skim } from '../../src/codec/pack-match'
+import { greedyParse, hashChains, optimalParse } from '../../src/codec/pack-match'
 import { unpack } from '../../src/codec/unpack'
 import { byDepth, isDeep } from '../support/depth'
 import { column, noise, prose, random, repeated } from './pack-samples'
@@ -39,7 +39,7 @@ test.each([64, 127, 128, 700])('the candidates in %i bytes are those that a tabl
   const bytes = prose(40_000)
   // The last four places lack the bytes of a longer match.
   const start = (tables: readonly Int32Array[]) => tables.map(table => table.slice(0, length - 4))
-  expect(start(chains(bytes.slice(0, length)))).toEqual(start(chains(bytes)))
+  expect(start(hashChains(bytes.slice(0, length)))).toEqual(start(hashChains(bytes)))
 })
 
 describe('packing', () => {
@@ -187,8 +187,8 @@ describe('the parts', () => {
   })
 
   test.each([
-    ['the cheapest', (of: Uint8Array) => parse(of, chains(of), new Uint8Array(330).fill(5), 16)],
-    ['a quick', skim],
+    ['the cheapest', (of: Uint8Array) => optimalParse(of, hashChains(of), new Uint8Array(330).fill(5), 16)],
+    ['a quick', greedyParse],
   ])('%s parse covers the bytes with steps that are true', (_, make) => {
     const of = prose(5000)
     const steps = make(of)

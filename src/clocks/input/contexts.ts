@@ -8,10 +8,10 @@ import type { ReplicaId } from '../replica-id'
 import { mapReader } from './maps'
 import { checkOnce, checkTheSource, isIntegerIn, readInteger, refuseClock } from './scalars'
 
-const name = 'Causal context'
+const contextName = 'Causal context'
 
 export const contextInput = /* @__PURE__ */ mapReader<Runs>({
-  name,
+  name: contextName,
   remedy: 'Pass ranges such as { alice: [[1, 3]] }, or {} for none. Read JSON text with causalContextFromJson.',
   isValid: runs => Array.isArray(runs) && areCanonical(runs),
   looksLikeEntry: value => Array.isArray(value),
@@ -32,12 +32,12 @@ const areCanonical = /* @__PURE__ */ checkOnce(runs => {
 function parseRuns(input: unknown, id: ReplicaId): Runs | undefined {
   if (!Array.isArray(input)) {
     const remedy = 'Write [[1, 3]] for the dots 1 to 3. Convert a version vector with contextOf.'
-    refuseClock(name, `an array of ranges for ${show(id)}`, input, remedy)
+    refuseClock(contextName, `an array of ranges for ${show(id)}`, input, remedy)
   }
   let dots: CollectedDots
   for (const range of Array.isArray(input[0]) ? input : pairsOf(input)) {
     if (!Array.isArray(range) || range.length !== 2)
-      refuseClock(name, `a range of ${show(id)} to be [from, to]`, range, checkTheSource)
+      refuseClock(contextName, `a range of ${show(id)} to be [from, to]`, range, checkTheSource)
     const from = readRangeStart(range[0], id)
     dots = collectDot(dots, id, from, readRangeEnd(range[1], id, from))
   }
@@ -45,11 +45,11 @@ function parseRuns(input: unknown, id: ReplicaId): Runs | undefined {
 }
 
 export function readRangeStart(from: unknown, id: ReplicaId): number {
-  return readInteger(from, name, { part: 'the start of a range', id, min: 1, max: counterMax })
+  return readInteger(from, contextName, { part: 'the start of a range', id, min: 1, max: counterMax })
 }
 
 export function readRangeEnd(to: unknown, id: ReplicaId, min: number): number {
-  return readInteger(to, name, { part: 'the end of a range', id, min, max: counterMax })
+  return readInteger(to, contextName, { part: 'the end of a range', id, min, max: counterMax })
 }
 
 /** Splits `[from, to, from, to, …]` into pairs. */

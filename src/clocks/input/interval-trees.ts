@@ -6,7 +6,7 @@
 import { eventOf, type IntervalEvent, type IntervalId, idOf, itcDepthMax } from '../interval-tree'
 import { checkTheSource, type Fields, hasFields, numberOf, readInteger, recheckedMax, refuseClock } from './scalars'
 
-const name = 'Interval tree clock'
+const itcName = 'Interval tree clock'
 
 /** A tree in normal form, with its measures. */
 interface Checked<Tree> {
@@ -20,9 +20,9 @@ interface Checked<Tree> {
 /** Reads the trees of a stamp. Throws if they are malformed, too deep or too high. */
 export function readItc(input: unknown): { readonly id: IntervalId; readonly event: IntervalEvent } {
   if (!hasFields(input) || !('id' in input && 'event' in input))
-    refuseClock(name, 'a stamp { id, event }', input, 'Start from itcSeed, or read text with itcStampFromJson.')
+    refuseClock(itcName, 'a stamp { id, event }', input, 'Start from itcSeed, or read text with itcStampFromJson.')
   const event = readEventTree(input.event, 0)
-  readInteger(event.height, name, { part: 'the greatest height' })
+  readInteger(event.height, itcName, { part: 'the greatest height' })
   return { id: readIdTree(input.id, 0).tree, event: event.tree }
 }
 
@@ -43,7 +43,7 @@ function treeReader<Tree>(kind: TreeKind<Tree>): (input: unknown, level: number)
     const known = passed.get(input)
     // This also ends the recursion on an object that contains itself.
     if (level + (known?.depth ?? 1) > itcDepthMax)
-      refuseClock(name, `at most ${itcDepthMax} levels`, level + (known?.depth ?? 1), checkTheSource)
+      refuseClock(itcName, `at most ${itcDepthMax} levels`, level + (known?.depth ?? 1), checkTheSource)
     if (known !== undefined) return known
     const left = read(input.left, level + 1)
     const right = read(input.right, level + 1)
@@ -63,20 +63,20 @@ const readIdTree = /* @__PURE__ */ treeReader<IntervalId>({
   leaf(input) {
     const id = numberOf(input)
     if (id === 0 || id === 1) return id
-    return refuseClock(name, 'an id to be 0, 1 or { left, right }', input, checkTheSource)
+    return refuseClock(itcName, 'an id to be 0, 1 or { left, right }', input, checkTheSource)
   },
   node: (input, left, right) => reuse(input, idOf(left, right)),
   base: () => 0,
 })
 
 const readEventTree = /* @__PURE__ */ treeReader<IntervalEvent>({
-  leaf: input => readInteger(input, name, { part: 'the height of an event' }),
+  leaf: input => readInteger(input, itcName, { part: 'the height of an event' }),
   node: (input, left, right) => reuse(input, eventOf(baseOf(input), left, right)),
   base: baseOf,
 })
 
 function baseOf(input: Fields): number {
-  return readInteger(input.base, name, { part: 'the base of an event' })
+  return readInteger(input.base, itcName, { part: 'the base of an event' })
 }
 
 /** Returns the input node if it equals its normal form, so that stamps keep sharing their subtrees. */

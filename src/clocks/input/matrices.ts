@@ -9,15 +9,16 @@ import { mapReader } from './maps'
 import { type Fields, hasFields, readId, readInteger, refuseClock } from './scalars'
 import { vectorInput } from './vectors'
 
-const name = 'Matrix clock'
+const matrixName = 'Matrix clock'
 
 const rowsInput = /* @__PURE__ */ mapReader<VersionVector>({
-  name,
+  name: matrixName,
   remedy: 'Pass `rows` such as { alice: { alice: 2, bob: 1 } }, or {} for none.',
   isValid: row => vectorInput.isValid(row),
   looksLikeEntry: hasFields,
   parse(row, id) {
-    if (!hasFields(row)) refuseClock(name, `a version vector for ${show(id)}`, row, 'Pass a row such as { alice: 2 }.')
+    if (!hasFields(row))
+      refuseClock(matrixName, `a version vector for ${show(id)}`, row, 'Pass a row such as { alice: 2 }.')
     return vectorInput.read(row)
   },
 })
@@ -25,7 +26,7 @@ const rowsInput = /* @__PURE__ */ mapReader<VersionVector>({
 /** Returns the input itself if it is a valid matrix clock, and otherwise converts it or throws. */
 export function readMatrix(input: unknown): MatrixClock {
   if (!hasFields(input) || !('rows' in input))
-    refuseClock(name, '{ epoch, rows }', input, 'Create it with matrixClock or matrixClockFromJson.')
+    refuseClock(matrixName, '{ epoch, rows }', input, 'Create it with matrixClock or matrixClockFromJson.')
   const matrix = { epoch: readEpoch(input.epoch), rows: rowsInput.read(input.rows) }
   return matrix.epoch === input.epoch && matrix.rows === input.rows ? (input as Fields & MatrixClock) : matrix
 }
@@ -37,11 +38,11 @@ export function copyMatrix(input: unknown): MatrixClock {
 }
 
 export function readEpoch(input: unknown): number {
-  return readInteger(input, name, { part: 'the epoch' })
+  return readInteger(input, matrixName, { part: 'the epoch' })
 }
 
 export function readMembership(input: unknown): Membership {
   if (!hasFields(input) || !Array.isArray(input.members))
-    refuseClock(name, 'a membership', input, 'Pass { epoch, members }, with an array of replica ids as members.')
-  return { epoch: readEpoch(input.epoch), members: Array.from(input.members, member => readId(member, name)) }
+    refuseClock(matrixName, 'a membership', input, 'Pass { epoch, members }, with an array of replica ids as members.')
+  return { epoch: readEpoch(input.epoch), members: Array.from(input.members, member => readId(member, matrixName)) }
 }

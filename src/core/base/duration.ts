@@ -31,10 +31,10 @@ const textForm = /^([0-9]{1,15})(?:\.([0-9]{1,6}))?(ms|s|m|h|d)$/
 export function duration(length: Duration): number {
   const ms = typeof length === 'number' ? length : typeof length === 'string' ? parse(length) : NaN
   invariant(isUint(ms), 'duration', () => {
-    const came = Number.isNaN(ms) ? '' : `, which is ${ms} ms`
+    const parsed = Number.isNaN(ms) ? '' : `, which is ${ms} ms`
     return (
       'Duration: expected a whole number of milliseconds of at least 0, or a string such as "250ms", "10s", ' +
-      `"5m", "2h" or "1d", got ${show(length)}${came}.`
+      `"5m", "2h" or "1d", got ${show(length)}${parsed}.`
     )
   })
   return ms

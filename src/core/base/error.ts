@@ -107,11 +107,11 @@ export function pathText(path: readonly (string | number)[]): string {
 }
 
 /** Runs `write`, and prefixes an error about an invalid value with a label: `customers: Cannot save …`. */
-export function named<Result>(place: () => string, write: () => Result): Result {
+export function named<Result>(label: () => string, write: () => Result): Result {
   try {
     return write()
   } catch (error) {
-    const name = error instanceof InvariantError && error.code === 'value' ? place() : ''
+    const name = error instanceof InvariantError && error.code === 'value' ? label() : ''
     if (name === '') throw error
     // Rethrow the same error, so that its stack still points to the write.
     const { message, stack = '' } = error as InvariantError

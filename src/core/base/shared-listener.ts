@@ -10,7 +10,7 @@
  * source, and its cleanup runs when the last one leaves.
  */
 export function sharedListener<Source extends object>(
-  listen: (source: Source, tell: () => void) => () => void,
+  listen: (source: Source, notify: () => void) => () => void,
 ): (source: Source, listener: () => void) => () => void {
   const shared = new WeakMap<Source, { readonly listeners: Set<() => void>; readonly unlisten: () => void }>()
   return (source, listener) => {
@@ -28,7 +28,7 @@ export function sharedListener<Source extends object>(
   function begin(source: Source) {
     const listeners = new Set<() => void>()
     const unlisten = listen(source, () => {
-      for (const tell of [...listeners]) if (listeners.has(tell)) tell()
+      for (const notify of [...listeners]) if (listeners.has(notify)) notify()
     })
     const begun = { listeners, unlisten }
     shared.set(source, begun)

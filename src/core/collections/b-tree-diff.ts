@@ -37,66 +37,66 @@ export function bTreeDiff<Item>(
   after: { readonly root: BTreeNode<Item, unknown> },
 ): readonly BTreeChange<Item>[] {
   let old: readonly BTreeNode<Item, unknown>[] = [before.root]
-  let young: readonly BTreeNode<Item, unknown>[] = [after.root]
-  while (old[0]!.height > young[0]!.height) old = kidsOf(old)
-  while (young[0]!.height > old[0]!.height) young = kidsOf(young)
+  let next: readonly BTreeNode<Item, unknown>[] = [after.root]
+  while (old[0]!.height > next[0]!.height) old = childrenOf(old)
+  while (next[0]!.height > old[0]!.height) next = childrenOf(next)
   const changes: BTreeChange<Item>[] = []
-  diffNodes(old, young, 0, 0, changes)
+  diffNodes(old, next, 0, 0, changes)
   return changes
 }
 
 /** Compares two rows of nodes of equal height, which start at the item indexes `before` and `after`. */
 function diffNodes<Item>(
   old: readonly BTreeNode<Item, unknown>[],
-  young: readonly BTreeNode<Item, unknown>[],
+  next: readonly BTreeNode<Item, unknown>[],
   before: number,
   after: number,
   changes: BTreeChange<Item>[],
 ): void {
-  const { front, back } = commonEnds(old, young)
+  const { front, back } = commonEnds(old, next)
   const oldEnd = old.length - back
-  const youngEnd = young.length - back
-  const places = new Map<BTreeNode<Item, unknown>, number>()
-  for (let i = front; i < oldEnd; i++) places.set(old[i]!, i)
+  const nextEnd = next.length - back
+  const indexes = new Map<BTreeNode<Item, unknown>, number>()
+  for (let i = front; i < oldEnd; i++) indexes.set(old[i]!, i)
   const skipped = countOf(old.slice(0, front))
   let oldStart = before + skipped
-  let youngStart = after + skipped
+  let nextStart = after + skipped
   let atOld = front
-  let atYoung = front
-  for (let i = front; i <= youngEnd; i++) {
+  let atNext = front
+  for (let i = front; i <= nextEnd; i++) {
     // The end of both rows counts as an anchor.
-    const anchor = i === youngEnd ? oldEnd : places.get(young[i]!)
+    const anchor = i === nextEnd ? oldEnd : indexes.get(next[i]!)
     if (anchor === undefined || anchor < atOld) continue
     const oldPart = old.slice(atOld, anchor)
-    const youngPart = young.slice(atYoung, i)
-    diffParts(oldPart, youngPart, oldStart, youngStart, changes)
-    const shared = i === youngEnd ? 0 : young[i]!.count
+    const nextPart = next.slice(atNext, i)
+    diffParts(oldPart, nextPart, oldStart, nextStart, changes)
+    const shared = i === nextEnd ? 0 : next[i]!.count
     oldStart += countOf(oldPart) + shared
-    youngStart += countOf(youngPart) + shared
+    nextStart += countOf(nextPart) + shared
     atOld = anchor + 1
-    atYoung = i + 1
+    atNext = i + 1
   }
 }
 
 /** Compares what lies between two anchors. */
 function diffParts<Item>(
   old: readonly BTreeNode<Item, unknown>[],
-  young: readonly BTreeNode<Item, unknown>[],
+  next: readonly BTreeNode<Item, unknown>[],
   before: number,
   after: number,
   changes: BTreeChange<Item>[],
 ): void {
-  const height = (old[0] ?? young[0])?.height
+  const height = (old[0] ?? next[0])?.height
   if (height === undefined) return
   if (height > 0) {
-    diffNodes(kidsOf(old), kidsOf(young), before, after, changes)
+    diffNodes(childrenOf(old), childrenOf(next), before, after, changes)
     return
   }
   const oldItems = flat(old.map(leaf => leaf.items))
-  const youngItems = flat(young.map(leaf => leaf.items))
-  const { front, back } = commonEnds(oldItems, youngItems)
+  const nextItems = flat(next.map(leaf => leaf.items))
+  const { front, back } = commonEnds(oldItems, nextItems)
   const removed = oldItems.slice(front, oldItems.length - back)
-  const inserted = youngItems.slice(front, youngItems.length - back)
+  const inserted = nextItems.slice(front, nextItems.length - back)
   if (removed.length + inserted.length === 0) return
   changes.push({ before: before + front, after: after + front, removed, inserted })
 }
@@ -111,7 +111,7 @@ function commonEnds(a: readonly unknown[], b: readonly unknown[]): { readonly fr
   return { front, back }
 }
 
-function kidsOf<Item>(nodes: readonly BTreeNode<Item, unknown>[]): readonly BTreeNode<Item, unknown>[] {
+function childrenOf<Item>(nodes: readonly BTreeNode<Item, unknown>[]): readonly BTreeNode<Item, unknown>[] {
   return flat(nodes.map(node => node.kids))
 }
 

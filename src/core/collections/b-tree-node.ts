@@ -19,7 +19,7 @@ export interface Measure<Item, Sum> {
   readonly minus?: (sum: Sum, part: Sum) => Sum
 }
 
-/** A node of a `BTree`: a leaf (height 0, no `kids`) or an inner node (no `items`). */
+/** A node of a `BTree`: a leaf (height 0, no `children`) or an inner node (no `items`). */
 export interface BTreeNode<Item, Sum> {
   readonly height: number
   readonly items: readonly Item[]
@@ -46,12 +46,12 @@ const none: readonly never[] = /* @__PURE__ */ Object.freeze([])
 function node<Item, Sum>(
   height: number,
   items: readonly Item[],
-  kids: readonly BTreeNode<Item, Sum>[],
+  children: readonly BTreeNode<Item, Sum>[],
   count: number,
   sum: Sum,
   owner: object | null,
 ): BTreeNode<Item, Sum> {
-  return { height, items, kids, count, sum, owner }
+  return { height, items, kids: children, count, sum, owner }
 }
 
 export function leafOf<Item, Sum>(items: readonly Item[], sum: Sum, owner: object | null): BTreeNode<Item, Sum> {
@@ -59,12 +59,12 @@ export function leafOf<Item, Sum>(items: readonly Item[], sum: Sum, owner: objec
 }
 
 export function innerOf<Item, Sum>(
-  kids: readonly BTreeNode<Item, Sum>[],
+  children: readonly BTreeNode<Item, Sum>[],
   count: number,
   sum: Sum,
   owner: object | null,
 ): BTreeNode<Item, Sum> {
-  return node(kids[0]!.height + 1, none, kids, count, sum, owner)
+  return node(children[0]!.height + 1, none, children, count, sum, owner)
 }
 
 export function sumOfItems<Item, Sum>(measure: Measure<Item, Sum>, items: readonly Item[]): Sum {
@@ -73,9 +73,9 @@ export function sumOfItems<Item, Sum>(measure: Measure<Item, Sum>, items: readon
   return sum
 }
 
-export function sumOfKids<Item, Sum>(measure: Measure<Item, Sum>, kids: readonly BTreeNode<Item, Sum>[]): Sum {
-  let sum = kids[0]!.sum
-  for (let i = 1; i < kids.length; i++) sum = measure.plus(sum, kids[i]!.sum)
+export function sumOfChildren<Item, Sum>(measure: Measure<Item, Sum>, children: readonly BTreeNode<Item, Sum>[]): Sum {
+  let sum = children[0]!.sum
+  for (let i = 1; i < children.length; i++) sum = measure.plus(sum, children[i]!.sum)
   return sum
 }
 
@@ -86,20 +86,20 @@ export function leavesOf<Item, Sum>(
   owner: object | null,
   appended = false,
 ): BTreeNode<Item, Sum>[] {
-  return parted(items, appended).map(part => leafOf(part, sumOfItems(measure, part), owner))
+  return splitSlots(items, appended).map(part => leafOf(part, sumOfItems(measure, part), owner))
 }
 
 /** Distributes children of equal height over zero or more inner nodes. */
 export function innersOf<Item, Sum>(
   measure: Measure<Item, Sum>,
-  kids: readonly BTreeNode<Item, Sum>[],
+  children: readonly BTreeNode<Item, Sum>[],
   owner: object | null,
   appended = false,
 ): BTreeNode<Item, Sum>[] {
-  return parted(kids, appended).map(part => {
+  return splitSlots(children, appended).map(part => {
     let count = 0
-    for (const kid of part) count += kid.count
-    return innerOf(part, count, sumOfKids(measure, part), owner)
+    for (const child of part) count += child.count
+    return innerOf(part, count, sumOfChildren(measure, part), owner)
   })
 }
 
@@ -117,7 +117,7 @@ export function rootOf<Item, Sum>(
 }
 
 /** Merges each underfull node into a neighbor, if it has one. O(nodes). */
-export function settled<Item, Sum>(
+export function rebalanced<Item, Sum>(
   measure: Measure<Item, Sum>,
   nodes: readonly BTreeNode<Item, Sum>[],
   owner: object | null,
@@ -141,7 +141,7 @@ export function combined<Item, Sum>(
 ): BTreeNode<Item, Sum>[] {
   if (left.height === 0) return leavesOf(measure, [...left.items, ...right.items], owner)
   // An only child may be underfull, because it had no neighbor to merge with until now.
-  return innersOf(measure, settled(measure, [...left.kids, ...right.kids], owner), owner)
+  return innersOf(measure, rebalanced(measure, [...left.kids, ...right.kids], owner), owner)
 }
 
 export function isSmall(of: BTreeNode<unknown, unknown>): boolean {
@@ -149,7 +149,7 @@ export function isSmall(of: BTreeNode<unknown, unknown>): boolean {
 }
 
 /** Splits slots into parts of at most 32. If there are several, each has at least 9. */
-function parted<Slot>(slots: readonly Slot[], appended: boolean): Slot[][] {
+function splitSlots<Slot>(slots: readonly Slot[], appended: boolean): Slot[][] {
   const n = slots.length
   if (appended && n > slotsMax && n <= slotsMax + keptOnAppend) {
     // 33 to 56 slots: 9 to 32 of them go right.

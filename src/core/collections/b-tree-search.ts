@@ -45,11 +45,11 @@ export function bTreeSearch<Item, Sum>(
     const last = node.kids.length - 1
     let i = 0
     for (; i < last; i++) {
-      const kid = node.kids[i]!
-      const next = plus(before, kid.sum)
+      const child = node.kids[i]!
+      const next = plus(before, child.sum)
       if (isReached(next)) break
       before = next
-      index += kid.count
+      index += child.count
     }
     node = node.kids[i]!
   }
@@ -84,10 +84,10 @@ export function bTreeBisect<Item>(
   let node = tree.root
   let index = 0
   while (node.height > 0) {
-    const { kids } = node
-    const at = bisect(kids.length - 1, i => isAtOrAfter(lastItem(kids[i]!)))
-    for (let i = 0; i < at; i++) index += kids[i]!.count
-    node = kids[at]!
+    const { kids: children } = node
+    const at = bisect(children.length - 1, i => isAtOrAfter(lastItem(children[i]!)))
+    for (let i = 0; i < at; i++) index += children[i]!.count
+    node = children[at]!
   }
   const { items } = node
   return index + bisect(items.length, i => isAtOrAfter(items[i] as Item))
@@ -121,10 +121,10 @@ function sumWithin<Item, Sum>(
   if (from <= 0 && to >= node.count) return measure.plus(sum, node.sum)
   let total = sum
   let start = 0
-  for (const kid of node.kids) {
+  for (const child of node.kids) {
     if (start >= to) break
-    if (start + kid.count > from) total = sumWithin(measure, kid, from - start, to - start, total)
-    start += kid.count
+    if (start + child.count > from) total = sumWithin(measure, child, from - start, to - start, total)
+    start += child.count
   }
   const end = Math.min(to, node.items.length)
   for (let i = Math.max(from, 0); i < end; i++) total = measure.plus(total, measure.of(node.items[i] as Item))

@@ -10,12 +10,12 @@ import {
   leafOf,
   leavesOf,
   type Measure,
+  rebalanced,
   rootOf,
-  settled,
   slotsMax,
   slotsMin,
+  sumOfChildren,
   sumOfItems,
-  sumOfKids,
 } from './b-tree-node'
 import { spliced } from './search'
 
@@ -69,17 +69,19 @@ function spliceLeaf<Item, Sum>(
   let i = 0
   let from = at
   while (from + reach > node.kids[i]!.count) from -= node.kids[i++]!.count
-  const kid = node.kids[i]!
-  if (from + drop > kid.count) return null
-  const before = kid.sum
-  const next = spliceLeaf(measure, kid, from, drop, put, owner, least)
+  const child = node.kids[i]!
+  if (from + drop > child.count) return null
+  const before = child.sum
+  const next = spliceLeaf(measure, child, from, drop, put, owner, least)
   if (next === null) return null
-  const kids = isOwned ? (node.kids as BTreeNode<Item, Sum>[]) : node.kids.slice()
-  kids[i] = next
+  const children = isOwned ? (node.kids as BTreeNode<Item, Sum>[]) : node.kids.slice()
+  children[i] = next
   const sum =
-    measure.minus === undefined ? sumOfKids(measure, kids) : measure.plus(measure.minus(node.sum, before), next.sum)
+    measure.minus === undefined
+      ? sumOfChildren(measure, children)
+      : measure.plus(measure.minus(node.sum, before), next.sum)
   const count = node.count + put.length - drop
-  return isOwned ? updated(node, count, sum) : innerOf(kids, count, sum, owner)
+  return isOwned ? updated(node, count, sum) : innerOf(children, count, sum, owner)
 }
 
 /** The general path. Returns the replacements of `node`, which may be none or a single underfull node. */
@@ -94,22 +96,22 @@ export function spliceNode<Item, Sum>(
   if (put.length === 0 && drop === node.count) return []
   const appended = at === node.count
   if (node.height === 0) return leavesOf(measure, spliced(node.items, at, at + drop, put), owner, appended)
-  const { kids } = node
+  const { kids: children } = node
   const reach = drop > 0 ? 1 : 0
   let start = 0
   let from = at
-  while (from + reach > kids[start]!.count) from -= kids[start++]!.count
-  const first = kids[start]!
+  while (from + reach > children[start]!.count) from -= children[start++]!.count
+  const first = children[start]!
   const within = Math.min(drop, first.count - from)
   const parts = spliceNode(measure, first, from, within, put, owner)
   // Children that lose all their items are dropped unvisited. The last one may lose only some.
   let end = start + 1
   let left = drop - within
-  while (left > 0 && left >= kids[end]!.count) left -= kids[end++]!.count
-  if (left > 0) for (const part of spliceNode(measure, kids[end++]!, 0, left, [], owner)) parts.push(part)
-  const next = spliced(kids, start, end, parts)
+  while (left > 0 && left >= children[end]!.count) left -= children[end++]!.count
+  if (left > 0) for (const part of spliceNode(measure, children[end++]!, 0, left, [], owner)) parts.push(part)
+  const next = spliced(children, start, end, parts)
   return parts.some(isSmall)
-    ? innersOf(measure, settled(measure, next, owner), owner)
+    ? innersOf(measure, rebalanced(measure, next, owner), owner)
     : innersOf(measure, next, owner, appended)
 }
 

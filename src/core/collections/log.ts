@@ -170,9 +170,9 @@ export function logFindLast<Entry>(log: Log<Entry>, isUpTo: (entry: Entry) => bo
 }
 
 /** The offset counts from the start of the first chunk. */
-function entryAt<Entry>(log: Log<Entry>, place: number): Entry | undefined {
-  const chunk = Math.floor(place / chunkSize)
-  return (chunk < log.full.length ? log.full[chunk]! : log.tail)[place % chunkSize]
+function entryAt<Entry>(log: Log<Entry>, offset: number): Entry | undefined {
+  const chunk = Math.floor(offset / chunkSize)
+  return (chunk < log.full.length ? log.full[chunk]! : log.tail)[offset % chunkSize]
 }
 
 /** All logs are created here, so that they share a hidden class. */

@@ -62,8 +62,8 @@ export function replaceItems<Item>(list: Sorted<Item>, select: Selector<Item>, i
 export function pushItem<Item>(list: Sorted<Item>, item: Item): Sorted<Item> | undefined {
   const { length } = list
   if (!isInner(list)) return length < slotsMax ? list.toSpliced(length, 0, item) : undefined
-  const kid = pushItem(list[length - 1] as Sorted<Item>, item)
-  return kid && list.with(length - 1, kid)
+  const child = pushItem(list[length - 1] as Sorted<Item>, item)
+  return child && list.with(length - 1, child)
 }
 
 /** Returns the nodes that replace one node. */
