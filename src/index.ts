@@ -48,7 +48,6 @@ export type {
   Versions,
 } from './node/sync/sync'
 export type { SyncMessage, SyncSession } from './node/sync/sync-message'
-export { at } from './replica/at'
 export { ForkedReplicaError } from './replica/chain'
 export type { ChangeOptions } from './replica/change'
 export { changesSince } from './replica/changes-since'
@@ -66,15 +65,26 @@ export {
   undoHistory,
 } from './replica/history'
 export { type DeltaJson, fromJson, toJson } from './replica/json'
-export { equal, leq } from './replica/order'
 export { type Overhead, overhead } from './replica/overhead'
 export { type CursorOptions, cursorAt, indexOfCursor, type Path, textDelta } from './replica/places'
-export { presentSince } from './replica/present-since'
 export { type ReconcileOptions, reconcile } from './replica/reconcile'
 export { type Delta, emptyDelta, type Replica } from './replica/replica'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
 export { redo, type Undone, undo } from './replica/undo'
-export { branch, change, diff, type EncodeOptions, encode, merge, replica, why } from './replica/verbs'
+export {
+  at,
+  branch,
+  change,
+  diff,
+  type EncodeOptions,
+  encode,
+  equal,
+  leq,
+  merge,
+  presentSince,
+  replica,
+  why,
+} from './replica/verbs'
 export type { Guarantee, Guaranteed } from './schema/catalog'
 export type { Unreachable } from './schema/facts'
 export { type Bounded, type BoundedOptions, bounded } from './schema/fields/bounded'

@@ -7,9 +7,8 @@
  */
 import { invariant, show } from '../core/base/error'
 import { isCounter } from './dot'
-import { type MapReader, mapReader } from './input/maps'
+import { type MapReader, mapReader, type VectorLike, vectorInput } from './input/maps'
 import { checkTheSource, hasFields, isIntegerIn, readId, readInteger, refuseClock } from './input/scalars'
-import { type VectorLike, vectorInput } from './input/vectors'
 import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
 import type { VersionVector } from './version-vector'
 

@@ -90,7 +90,7 @@ function rootOf<Value>(map: ReplicaMap<Value>): Node<Value> {
 function mapOf<Value>(root: Node<Value>): ReplicaMap<Value> {
   const size = sizeOfNode(root)
   if (size <= smallMax) return entriesOf([root])
-  const tree = root.children === undefined ? treeOfEntries(root) : root
+  const tree = root.nodes === undefined ? treeOfEntries(root) : root
   return new LargeRecord(tree as Branch<Value>) as unknown as Large<Value>
 }
 
@@ -357,7 +357,7 @@ export function foldReplicasOnce<Value, Sum>(
   const fold = (node: Node<Value>): Sum => {
     const before = known.get(node)
     if (before !== undefined) return before
-    const sum = node.children === undefined ? of(node.values) : plus(node.children.map(fold))
+    const sum = node.nodes === undefined ? of(node.values) : plus(node.nodes.map(fold))
     known.set(node, sum)
     return sum
   }

@@ -11,15 +11,15 @@ import { findReplica, type ReplicaId } from './replica-id'
 export interface Leaf<Value> {
   readonly ids: readonly ReplicaId[]
   readonly values: readonly Value[]
-  readonly children?: undefined
+  readonly nodes?: undefined
 }
 
-/** Nodes of one height. All ids of `children[i]` are at least `starts[i]` and below `starts[i + 1]`. */
+/** Nodes of one height. All ids of `nodes[i]` are at least `starts[i]` and below `starts[i + 1]`. */
 export interface Branch<Value> {
   readonly height: number
   readonly size: number
   readonly starts: readonly ReplicaId[]
-  readonly children: readonly Node<Value>[]
+  readonly nodes: readonly Node<Value>[]
 }
 
 export type Node<Value> = Leaf<Value> | Branch<Value>
@@ -32,40 +32,40 @@ class BranchRecord<Value> implements Branch<Value> {
     readonly height: number,
     readonly size: number,
     readonly starts: readonly ReplicaId[],
-    readonly children: readonly Node<Value>[],
+    readonly nodes: readonly Node<Value>[],
   ) {}
 }
 
 /** Returns the number of entries in a subtree. */
 export function sizeOfNode(node: Node<unknown>): number {
-  return node.children === undefined ? node.ids.length : node.size
+  return node.nodes === undefined ? node.ids.length : node.size
 }
 
 function heightOf(node: Node<unknown>): number {
-  return node.children === undefined ? 0 : node.height
+  return node.nodes === undefined ? 0 : node.height
 }
 
 function startOf(node: Node<unknown>): ReplicaId {
-  return (node.children === undefined ? node.ids : node.starts)[0] as ReplicaId
+  return (node.nodes === undefined ? node.ids : node.starts)[0] as ReplicaId
 }
 
 /** Returns the value for a replica id, or `undefined`. O(log w). */
 export function getIn<Value>(root: Node<Value>, id: ReplicaId): Value | undefined {
   let node = root
-  while (node.children !== undefined) node = node.children[childIndex(node, id)] as Node<Value>
+  while (node.nodes !== undefined) node = node.nodes[childIndex(node, id)] as Node<Value>
   const at = findReplica(node.ids, id)
   return at < 0 ? undefined : node.values[at]
 }
 
 /** The first id that is not below `id`. O(log w). */
 export function firstIn(node: Node<unknown>, id: ReplicaId): ReplicaId | undefined {
-  if (node.children === undefined) {
+  if (node.nodes === undefined) {
     const at = findReplica(node.ids, id)
     return node.ids[at < 0 ? ~at : at]
   }
   const i = childIndex(node, id)
-  const next = node.children[i + 1]
-  return firstIn(node.children[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
+  const next = node.nodes[i + 1]
+  return firstIn(node.nodes[i] as Node<unknown>, id) ?? (next && firstIn(next, id))
 }
 
 /** Returns the index of the only child that can contain `id`. */
@@ -110,13 +110,13 @@ function splitEvenly<Made>(length: number, make: (from: number, to: number) => M
 
 /** Replaces the value of an id that is already in the tree. O(log w). */
 export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value): Node<Value> {
-  if (node.children === undefined) {
+  if (node.nodes === undefined) {
     const values = node.values.slice()
     values[findReplica(node.ids, id)] = value
     return { ids: node.ids, values }
   }
   const { height, size, starts } = node
-  const children = node.children.slice()
+  const children = node.nodes.slice()
   const i = childIndex(node, id)
   children[i] = replaceIn(children[i] as Node<Value>, id, value)
   return new BranchRecord(height, size, starts, children)
@@ -133,7 +133,7 @@ export function changeIn<Value>(root: Node<Value>, changes: Changes<Value>): Nod
 
 /** Applies at least one change to a node, and returns its replacements, which have the same height. */
 function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readonly Node<Value>[] {
-  if (node.children === undefined) {
+  if (node.nodes === undefined) {
     const ids: ReplicaId[] = []
     const values: Value[] = []
     everyPair(node, changes, (id, ours, next, isChanged) => {
@@ -152,11 +152,11 @@ function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readon
     starts.push(start)
     children.push(child)
   }
-  for (let i = 0, at = 0; i < node.children.length; i++) {
+  for (let i = 0, at = 0; i < node.nodes.length; i++) {
     const limit = node.starts[i + 1]
     const from = at
     while (at < changes.ids.length && (limit === undefined || (changes.ids[at] as ReplicaId) < limit)) at++
-    const child = node.children[i] as Node<Value>
+    const child = node.nodes[i] as Node<Value>
     if (at === from) add(child, node.starts[i] as ReplicaId)
     else for (const part of applyChanges(child, partOf(changes, from, at))) add(part, startOf(part))
   }
@@ -187,7 +187,7 @@ function everyPair<A, B>(
 
 /** Calls `visit` with each leaf, ascending, until it returns false. Returns whether all were visited. O(w). */
 export function everyLeaf<Value>(node: Node<Value>, visit: (leaf: Leaf<Value>) => boolean): boolean {
-  return node.children === undefined ? visit(node) : node.children.every(child => everyLeaf(child, visit))
+  return node.nodes === undefined ? visit(node) : node.nodes.every(child => everyLeaf(child, visit))
 }
 
 /** Maps each leaf, and returns null if none remains. `map` returns the same leaf to keep it, or null to remove it. */
@@ -198,7 +198,7 @@ export function mapLeaves<Value, Next>(
 ): Node<Next> | null {
   const before = known?.get(node)
   if (before !== undefined) return before
-  const next = node.children === undefined ? map(node) : mapChildren(node, map, known)
+  const next = node.nodes === undefined ? map(node) : mapChildren(node, map, known)
   known?.set(node, next)
   return next
 }
@@ -208,8 +208,8 @@ function mapChildren<Value, Next>(
   map: (leaf: Leaf<Value>) => Leaf<Next> | null,
   known?: WeakMap<Node<Value>, Node<Next> | null>,
 ): Node<Next> | null {
-  const next = node.children.map(child => mapLeaves(child, map, known))
-  if (next.every((child, i) => child === (node.children[i] as unknown))) return node as unknown as Node<Next>
+  const next = node.nodes.map(child => mapLeaves(child, map, known))
+  if (next.every((child, i) => child === (node.nodes[i] as unknown))) return node as unknown as Node<Next>
   const children = next.filter(child => child !== null)
   return children.length === 0
     ? null
@@ -246,14 +246,14 @@ export function everyDifference<A, B>(a: Node<A>, b: Node<B>, visit: PairVisitor
 function expandLevel<Value>(nodes: readonly Node<Value>[], height: number): readonly Node<Value>[] {
   const all: Node<Value>[] = []
   // `flatMap` is several times slower, and a server runs this for each change.
-  for (const node of nodes) all.push(...(node.children && node.height === height ? node.children : [node]))
+  for (const node of nodes) all.push(...(node.nodes && node.height === height ? node.nodes : [node]))
   return all
 }
 
 /** Flattens nodes into one leaf. O(w). */
 export function entriesOf<Value>(nodes: readonly Node<Value>[]): Leaf<Value> {
   const [only] = nodes
-  if (nodes.length === 1 && only?.children === undefined) return only as Leaf<Value>
+  if (nodes.length === 1 && only?.nodes === undefined) return only as Leaf<Value>
   const ids: ReplicaId[] = []
   const values: Value[] = []
   const add = (leaf: Leaf<Value>): boolean => {

@@ -8,8 +8,8 @@
  * "Virtual Time and Global States of Distributed Systems" (1989).
  */
 import { invariant, show } from '../core/base/error'
+import { type VectorLike, vectorClockInput } from './input/maps'
 import { readId } from './input/scalars'
-import { type VectorLike, vectorClockInput } from './input/vectors'
 import { emptyReplicaMap, type ReplicaMap, setOf } from './replica-map'
 import { compareVersions, counterOf, joinVersions, type Order } from './version-vector'
 

@@ -6,7 +6,7 @@
  */
 import { invariant, show, showKind } from '../core/base/error'
 import { isCounter } from './dot'
-import { type VectorLike, vectorReader } from './input/vectors'
+import { type VectorLike, vectorReader } from './input/maps'
 import { type ReplicaId, replicaId } from './replica-id'
 import { everyDifferentReplica, getOf, joinReplicaMaps, type ReplicaMap } from './replica-map'
 

@@ -34,9 +34,8 @@ import {
   type Reader,
   sizeMaxDefault,
 } from './format'
-import { numberSize, type PartSource, readNumbers, readText } from './packed-reader'
 import { valueDepthMax } from './value'
-import { type ValueReader, valueReader } from './value-reader'
+import { numberSize, type PartSource, readNumbers, readText, type ValueReader, valueReader } from './value-reader'
 
 export interface ByteReader extends Reader, Ahead {
   offset(): number

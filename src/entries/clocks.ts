@@ -8,10 +8,12 @@
 export { type CausalContext, emptyContext, type Runs } from '../clocks/causal-context'
 export {
   addRange,
+  compareDots,
   contextLeq,
   contextOf,
   contextsDisjoint,
   countDots,
+  dotText,
   hasSeen,
   highestOf,
   joinContexts,
@@ -19,12 +21,21 @@ export {
   rangeContext,
   subtractContexts,
 } from '../clocks/checked/causal-context'
-export { compareDots, dotText } from '../clocks/checked/dot'
-export { hlcAhead, hlcParts, hlcReceive, hlcTick } from '../clocks/checked/hlc'
-export { isStable, joinMatrices, matrixUpdate, stableVector } from '../clocks/checked/matrix-clock'
-export { replicaIdParts } from '../clocks/checked/replica-id'
-export { getOf, joinReplicaMaps, mapReplicas, replicaMapOf, setOf } from '../clocks/checked/replica-map'
-export { compareVersions, counterOf, joinVersions, versionLeq } from '../clocks/checked/version-vector'
+export {
+  compareVersions,
+  counterOf,
+  hlcAhead,
+  hlcParts,
+  hlcReceive,
+  hlcTick,
+  isStable,
+  joinMatrices,
+  joinVersions,
+  matrixUpdate,
+  stableVector,
+  versionLeq,
+} from '../clocks/checked/clocks'
+export { getOf, joinReplicaMaps, mapReplicas, replicaIdParts, replicaMapOf, setOf } from '../clocks/checked/replica-map'
 export { counterMax, type Dot, dot } from '../clocks/dot'
 export {
   currentValues,
@@ -37,7 +48,7 @@ export {
   writeDotted,
 } from '../clocks/dotted-values'
 export { type Stamp, stamp, stampMax } from '../clocks/hlc'
-export type { VectorLike } from '../clocks/input/vectors'
+export type { VectorLike } from '../clocks/input/maps'
 export type { IntervalEvent, IntervalId } from '../clocks/interval-tree'
 export {
   type ItcStamp,
@@ -50,8 +61,9 @@ export {
   itcReceive,
   itcSeed,
   itcSend,
+  itcText,
+  parseItc,
 } from '../clocks/interval-tree-clock'
-export { itcText, parseItc } from '../clocks/interval-tree-text'
 export {
   causalContextFromJson,
   causalContextToJson,

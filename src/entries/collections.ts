@@ -8,14 +8,15 @@ export {
   type BTree,
   type BTreeReading,
   bTree,
+  bTreeConcat,
   bTreeGet,
   bTreeInsert,
   bTreeRemove,
   bTreeReplace,
   bTreeSize,
+  bTreeSlice,
   bTreeSplice,
 } from '../core/collections/b-tree'
-export { bTreeConcat, bTreeSlice } from '../core/collections/b-tree-concat'
 export { type BTreeChange, bTreeDiff } from '../core/collections/b-tree-diff'
 export { type BTreeEditor, bTreeEditor } from '../core/collections/b-tree-editor'
 export type { BTreeNode, Measure } from '../core/collections/b-tree-node'

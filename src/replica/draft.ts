@@ -10,21 +10,55 @@ import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
 import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
-import { isObject } from '../core/base/objects'
-import type { AnyCrdt, Value } from '../types/contract'
-import { shownState } from '../types/contract'
+import { isObject, mapFields } from '../core/base/objects'
+import { type AnyCrdt, shownState, type Value } from '../types/contract'
+import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
 import { usable } from './copies'
 import { arrayPart, traceIn } from './draft-array'
-import { baseOf, knownBase } from './draft-base'
 import { isKeyedView, keyedPart } from './draft-keyed'
-import { objectPart } from './draft-object'
-import { immerState, type Origin, type Part, partKey, type Resolve, resolveValues, type Session } from './draft-part'
-import type { ReconcileHints } from './reconcile'
-import { reconcileIn } from './reconcile'
+import {
+  immerState,
+  type Origin,
+  objectPart,
+  type Part,
+  partKey,
+  type Resolve,
+  readOnly,
+  resolveValues,
+  type Session,
+} from './draft-part'
+import { type ReconcileHints, reconcileIn, restoreBytes } from './reconcile'
 import { type Delta, emptyDelta, type Replica } from './replica'
-import { restoreBytes } from './restore-bytes'
 import { changeInScope } from './verbs'
+
+// The base of a view is what Immer's `original` and `current` see. It is the view with each map or set wrapped in a
+// read-only `Map` or `Set`, without copying its entries.
+
+/** Immer detects changes by identity, so a view must always have the same base. */
+const bases = /* @__PURE__ */ new WeakMap<object, object>()
+
+/** Returns the base of a view, if one was made. */
+function knownBase(view: unknown): object | undefined {
+  return bases.get(view as object)
+}
+
+/** Returns the base of a view: the view itself if it holds no map or set. */
+function baseOf(view: unknown): unknown {
+  if (!isObject(view)) return view
+  const base = bases.get(view) ?? makeBase(view)
+  bases.set(view, base)
+  return base
+}
+
+function makeBase(view: object): object {
+  if (isKeyedView(view)) return Object.freeze(keyedPart(view, readOnly(view.get && baseOf)).draft)
+  const source = sourceOf(view)
+  // Other objects are plain values.
+  if (source === undefined && !Array.isArray(view)) return view
+  if (Object.values(view).every(item => baseOf(item) === item)) return view
+  return Object.freeze(Array.isArray(view) ? view.map(baseOf) : withSource(mapFields(view, baseOf), source))
+}
 
 /**
  * The deeply mutable version of a view that a {@link draft} recipe receives. `Json` stays readonly, so narrow it first.

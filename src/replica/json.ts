@@ -2,9 +2,8 @@
 
 import { DecodeError } from '../codec/decode-error'
 import type { Limits } from '../codec/format'
+import { jsonReader, jsonWriter } from '../codec/json'
 import { holdsBytes, withBytes, withoutBytes } from '../codec/json-bytes'
-import { jsonReader } from '../codec/json-reader'
-import { jsonWriter } from '../codec/json-writer'
 import type { AnyCrdt } from '../types/contract'
 import { shapeOf } from '../types/shape'
 import { usable } from './copies'

@@ -4,15 +4,152 @@
  * A store creates all its versions itself and calls the underlying functions, so a page does not load the repair.
  */
 
+import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } from '../clocks/causal-context'
+import { authoredDots } from '../clocks/initial-writer'
+import type { ReplicaId } from '../clocks/replica-id'
+import type { VersionVector } from '../clocks/version-vector'
+import type { Storable } from '../codec/value'
+import { InvariantError, invariant } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Edit, Explanation, Scope, State } from '../types/contract'
+import { type DotEntry, liveEntries } from '../types/dot-fun'
+import { firstStamp, type Presence, type PresenceState } from '../types/presence'
+import { latestStamp, marksWithin } from './chain'
 import { type ChangeOptions, change as changeOriginal, changeInScope as changeOriginalInScope, inScope } from './change'
 import { origin, usable } from './copies'
 import { diff as diffOriginals } from './diff'
 import { encode as encodeOriginal } from './encode'
 import { merge as mergeOriginals } from './merge'
-import { type Delta, type Replica, replica as replicaFromOriginal, replicaOf, withoutHistory } from './replica'
+import {
+  type Delta,
+  makeDelta,
+  type Replica,
+  replica as replicaFromOriginal,
+  replicaOf,
+  withoutHistory,
+} from './replica'
 import { why as explainOriginal } from './why'
+
+/**
+ * Returns true if `b` contains every change in `a`, so merging `a` into `b` would do nothing.
+ *
+ * @example
+ * ```ts
+ * import { change, leq, pnCounter, replica } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const empty = replica(Likes, 'alice')
+ * const [one] = change(Likes, empty, (likes) => likes.increment())
+ * leq(Likes, empty, one) // => true
+ * leq(Likes, one, empty) // => false
+ * ```
+ */
+export function leq<T extends AnyCrdt>(_type: T, a: Delta<T>, b: Delta<T>): boolean {
+  return contextLeq(a.seen, b.seen)
+}
+
+/**
+ * Returns true if two versions contain the same changes, and therefore the same state and bytes. Their own ids are
+ * ignored.
+ *
+ * @example
+ * ```ts
+ * import { change, equal, merge, pnCounter, replica } from 'meldkit'
+ *
+ * const Likes = pnCounter()
+ * const [alice, delta] = change(Likes, replica(Likes, 'alice'), likes => likes.increment())
+ * equal(Likes, alice, merge(Likes, replica(Likes, 'bob'), delta)) // => true
+ * ```
+ */
+export function equal<T extends AnyCrdt>(type: T, a: Delta<T>, b: Delta<T>): boolean {
+  return leq(type, a, b) && leq(type, b, a)
+}
+
+// O(n) for n spans. Any vector works, even one that no replica ever had. Elements whose parents it omits are hidden.
+/**
+ * Returns the past version at a version vector. You can read and compare the result, but not edit it.
+ *
+ * Works for sequences, such as texts and rich texts, and for structs that contain only those.
+ *
+ * @throws InvariantError `argument` if the vector includes changes that the version has not seen.
+ * @throws InvariantError `history` if the type keeps no history, or lost it to `compact` or to encoding with
+ * `history: false`.
+ *
+ * @example
+ * ```ts
+ * import { at, change, replica, text, versionOf, view } from 'meldkit'
+ *
+ * const Note = text()
+ * const [one] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'tea'))
+ * const [two] = change(Note, one, note => note.replace(0, 3, 'coffee'))
+ * view(Note, two) // => 'coffee'
+ * view(Note, at(Note, two, versionOf(one.seen))) // => 'tea'
+ * ```
+ *
+ * @see docs/time-travel.md
+ */
+export function at<T extends AnyCrdt>(type: T, version: Delta<T>, vector: VersionVector): Delta<T> {
+  // Initial content comes before every version.
+  const seen = joinContexts(contextOf(vector), subtractContexts(version.seen, authoredDots(version.seen)))
+  invariant(
+    contextLeq(seen, version.seen),
+    'argument',
+    () =>
+      'at: the version vector includes changes that this version has not seen. Pass the vector of an earlier version.',
+  )
+  if (type.at === undefined)
+    throw new InvariantError(
+      'history',
+      `The type ${type.tag} keeps no history. Keep a reference to the old version instead.`,
+    )
+  const state = type.at(usable(type, version).state, seen, false) as State<T>
+  const chains = marksWithin(version.chains, version.chains, seen)
+  return makeDelta<T>(false, seen, emptyContext(), chains, latestStamp(chains), state)
+}
+
+/**
+ * Returns the presence values that were set at or after `sinceMs`, without changing the replica.
+ *
+ * It returns the same map as long as the replica and the matching entries are the same. If no entry is older,
+ * that is the replica's view itself. It costs O(entries).
+ *
+ * @param sinceMs Milliseconds since 1970, such as `Date.now() - 10_000`.
+ * @throws InvariantError `argument` when `sinceMs` is not an integer of at least 0, and `clock-exhausted` when it
+ * is in 2074 or later.
+ *
+ * @example
+ * ```ts
+ * import { change, presence, presentSince, replica } from 'meldkit'
+ *
+ * const Cursors = presence<number>()
+ * const [alice] = change(Cursors, replica(Cursors, 'alice'), cursors => cursors.set(12), { now: 1000 })
+ * presentSince(Cursors, alice, 500) // => { alice: 12 }
+ * presentSince(Cursors, alice, 5000).size // => 0
+ * ```
+ */
+export function presentSince<T extends Storable>(
+  type: Presence<T>,
+  version: { readonly state: PresenceState<T> },
+  sinceMs: number,
+): ReadonlyMap<ReplicaId, T> {
+  // A bare `{ state }` has no `origin`, so copies cannot be detected.
+  const { state } = 'seen' in version ? usable(type, version) : version
+  const since = firstStamp(sinceMs)
+  let oldest: DotEntry<T> | undefined
+  let isAll = true
+  for (const entry of liveEntries(state)) {
+    if (entry.stamp < since) isAll = false
+    else if (oldest === undefined || entry.stamp < oldest.stamp) oldest = entry
+  }
+  if (isAll) return type.view(state)
+  return type.view(oldest === undefined ? type.bottom : (notOlder(state)(oldest) as PresenceState<T>))
+}
+
+/** Returns the entries that are not older than `oldest`. Memoized, so that the same entries have the same view. */
+const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) =>
+  memoByIdentity((oldest: DotEntry<unknown>) => state.filter(entry => entry.stamp >= oldest.stamp)),
+)
 
 /**
  * Creates a replica: an independent copy of the data that you can edit and merge without a store.

@@ -22,9 +22,8 @@ import {
   emptyChamp,
   sortedEntries,
 } from '../core/collections/champ'
-import { champFrom } from '../core/collections/champ-build'
+import { champFrom, eachSorted } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
-import { eachSorted } from '../core/collections/champ-sort'
 import type { Scalar } from '../core/collections/key'
 import { setView } from './champ-view'
 import {

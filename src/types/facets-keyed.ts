@@ -1,6 +1,4 @@
-/**
- * Reconcile and undo for sets and maps.
- */
+/** Reconcile and undo for sets, maps and structs. */
 
 import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
@@ -10,27 +8,187 @@ import { champEntries } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
 import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
+import { type CarriedField, carriedIn, combineCarried } from './carried'
 import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
 import {
   type AnyCausalCrdt,
   type AnyCrdt,
   type Crdt,
+  childScope,
+  emitClear,
   type Facets,
   type FacetsOf,
   type KeyOf,
   type Scope,
   shownType,
 } from './contract'
+import { dotEntry, removeLive } from './dot-fun'
 import { checkKey, keyScope } from './dot-map'
-import { undoKey } from './facets-or-map'
-import { keepingNames } from './facets-rows'
-import { dotMapInverse, type EditFacets, restore } from './facets-shared'
+import { addedDeletions, isBuiltOn, isRevocation, keepingNames, type RowUndo, revokeDeletion } from './facets-rows'
+import { dotMapInverse, type EditFacets, holds, productFacets, restore } from './facets-shared'
 import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
+import { outlineOf } from './layout'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
-import { changedElements, changedKeys, type MapLike, readMap, readSet, reconcilePart, storedValue } from './plain'
+import {
+  changedElements,
+  changedKeys,
+  type MapLike,
+  readMap,
+  readSet,
+  readStruct,
+  reconcilePart,
+  storedValue,
+} from './plain'
+import { partScope } from './product'
+import { attempt, carriedScope, copyState } from './record-fields'
+import { contentOf, deletionMarks, isCreated, isMarked, isPresent, marksOf, type Row } from './row-marks'
 import { isStruct } from './shape'
+import type { Fields, StructState, StructValue } from './struct'
+import { sourceOf } from './view-source'
+
+/** One key, with its row before and after the change. */
+interface KeyUndo extends RowUndo {
+  readonly slot: SlotType
+  readonly scope: Scope<Row>
+  readonly old: Row
+  readonly next: Row
+}
+
+/** Undoes the remaining effects of a change on one key of an `orMap`. `row-marks.ts` explains a row's marks. */
+function undoKey(undo: KeyUndo): void {
+  const { slot, scope, old, next } = undo
+  const [was, is] = [slot.alive(old), slot.alive(next)]
+  // A row that was created and deleted in one step has never shown.
+  const isSameRow = was || marksOf(next).some(mark => holds(marksOf(old), mark))
+  if (isSameRow && revokeDeletion(scope, slot.bottom, old, next)) undoEdits(undo)
+  else if (was && !is) restoreRow(undo)
+  else if (!was && (is || isRevocation(old, next))) undoCreation(undo)
+  // Writing to a row that another replica has cleared would restore a part of it.
+  else if (isSameRow ? slot.alive(scope.peek()) || isCreated(scope.peek()) : !isMarked(old) && !isMarked(next))
+    undoEdits(undo)
+}
+
+function undoContent({ child, facetsOf, restored, slot, scope, next }: KeyUndo, before: unknown): void {
+  if (before !== next[1]) facetsOf(child).inverse(contentOf(scope, slot.bottom, slot.rule), before, next[1], restored)
+}
+
+function undoEdits(undo: KeyUndo): void {
+  const { slot, scope, old, next } = undo
+  const restored = keepingNames(undo.restored)
+  const creations = childScope(scope, marksOf, delta => slot.bottom.with(0, delta))
+  const [before, after] = [marksOf(old), marksOf(next)]
+  // Alias the replaced creation marks to their replacement. Writing a new mark would override deletions.
+  if (before[0] && after[0]) {
+    for (const mark of before) if (!holds(after, mark)) restored.note(mark, restored.find(after[0]))
+  } else if (!isMarked(scope.peek())) restore(creations, before, after, restored)
+  undoContent(undo, old[1])
+}
+
+/** Rewrites a cleared row. Two creation marks by one writer signal to other replicas that an undo has restored it. */
+function restoreRow(undo: KeyUndo): void {
+  const { child, facetsOf, restored, slot, scope, old, next } = undo
+  const wasHidden = addedDeletions(old, next).length > 0
+  const now = scope.peek()
+  if (slot.alive(now)) {
+    if (wasHidden || marksOf(now).some((mark, i, all) => mark.id === all[i + 1]?.id)) return
+  } else if (wasHidden && isCreated(now)) emitClear(scope, slot)
+  if (!isPresent(scope.peek())) {
+    const first = dotEntry(scope.writer, scope.take(), 0, undefined)
+    scope.emit(slot.bottom.with(0, [first, dotEntry(scope.writer, scope.take(), 0, undefined)]))
+    for (const mark of marksOf(old)) keepingNames(restored).note(mark, first)
+  }
+  if (wasHidden) copyState(contentOf(scope, slot.bottom, undefined), child, next[1], facetsOf, restored)
+  undoContent(undo, old[1])
+}
+
+function undoCreation(undo: KeyUndo): void {
+  const { child, restored, slot, scope, old, next } = undo
+  const now = scope.peek()
+  if (!slot.alive(now) && !isCreated(now)) return
+  const creations = marksOf(now)
+  const remaining = marksOf(next)
+    .map(mark => restored.find(mark))
+    .filter(dot => holds(creations, dot))
+  const own = creations.filter(mark => remaining.some(dot => dot.id === mark.id))
+  const isOnlyOwn = own.length === creations.length
+  const isRecord = isStruct(child) && restored.author === undefined
+  if (isRecord || slot.rule !== undefined || isMarked(now)) {
+    if (isOnlyOwn && !isBuiltOn(undo, contentOf(scope, slot.bottom, undefined), next[1])) {
+      if (slot.rule === undefined) emitClear(scope, slot)
+      else scope.emit(slot.bottom.with(0, deletionMarks(scope, now, slot.rule)))
+      return
+    }
+    // A replica that created the same key concurrently does not depend on this content.
+    if (isRevocation(old, next) || (isRecord && (isOnlyOwn || own.length === 0))) return
+  }
+  undoContent(undo, isMarked(old) ? child.bottom : old[1])
+  if (own.length > 0 && !(isOnlyOwn && isMarked(scope.peek()))) scope.emit(slot.bottom.with(0, removeLive(own)))
+}
+
+/**
+ * In `reconcile`, omitted fields keep their value. Only a view of the same type also sets the fields of other schema
+ * versions (`carried.ts`).
+ */
+export function structFacets(
+  type: Crdt<StructState, StructValue<Fields>, unknown>,
+  facetsOf: FacetsOf,
+): EditFacets<StructState> {
+  const children = type.children.map(([, child]) => child)
+  const declared = productFacets(children, facetsOf)
+  const names = new Set(type.children.map(([name]) => name))
+  function eachChanged(
+    scope: Scope<StructState>,
+    from: readonly CarriedField[],
+    to: readonly CarriedField[],
+    edit: (scope: Scope<unknown>, type: AnyCrdt, from: unknown, to: unknown) => void,
+  ): void {
+    if (from === to) return
+    combineCarried(from, to, (field, a, b) => {
+      if (a !== b) attempt(() => edit(carriedScope(scope, type, field), field.type, a, b))
+      return a
+    })
+  }
+  return {
+    inverse(scope, before, after, restored) {
+      declared.inverse(scope, before, after, restored)
+      eachChanged(scope, carriedIn(type, before), carriedIn(type, after), (part, child, old, now) =>
+        facetsOf(child).inverse(part, old, now, restored),
+      )
+    },
+    reconcile(scope, next, keyOf) {
+      const state = scope.read()
+      const now = type.view(state)
+      if (next === now) return
+      const wanted = readStruct(next, names)
+      type.children.forEach(([name, child], i) => {
+        if (!Object.hasOwn(wanted, name) || wanted[name] === now[name]) return
+        reconcilePart(keyOf, name, () =>
+          facetsOf(child).reconcile(partScope(scope, type.bottom, i), wanted[name], keyOf),
+        )
+      })
+      const source = sourceOf(next)
+      if (source?.bottom === type.bottom)
+        eachChanged(scope, carriedIn(type, state), source.carried, (part, child, _, to) =>
+          transfer(part, child, to, facetsOf),
+        )
+    },
+  }
+}
+
+/** Makes a carried field show what `wanted` shows, as far as its type can. */
+function transfer(scope: Scope<unknown>, type: AnyCrdt, wanted: unknown, facetsOf: FacetsOf): void {
+  const facets = facetsOf(type)
+  if (scope.peek() !== type.bottom) {
+    const isEdited = attempt(() => facets.reconcile(scope, type.view(wanted), () => undefined))
+    // Edits cannot create concurrent values or lower a maximum, but clearing and copying can. That would lose the
+    // presence of other replicas.
+    if (isEdited || type.kind !== 'causal' || outlineOf(type).includes('presence')) return
+    emitClear(scope, type)
+  }
+  copyState(scope, type, wanted, facetsOf)
+}
 
 /** The type under each key of a set or map that is made of `dotMapParts`. */
 function cellOf(type: AnyCrdt): AnyCausalCrdt {

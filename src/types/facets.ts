@@ -7,7 +7,6 @@
 
 import { memoByIdentity } from '../core/base/memo'
 import type { AnyCrdt, Facets, FacetsOf, State } from './contract'
-import { boundedCounterFacets, gCounterFacets, pnCounterFacets } from './facets-counters'
 import {
   causalLengthSetFacets,
   dotSetFacets,
@@ -15,15 +14,18 @@ import {
   lwwMapFacets,
   mvMapFacets,
   orMapFacets,
+  structFacets,
 } from './facets-keyed'
-import { structFacets } from './facets-records'
 import type { EditFacets } from './facets-shared'
 import {
+  boundedCounterFacets,
   flagFacets,
+  gCounterFacets,
   lwwRegisterFacets,
   maxRegisterFacets,
   minRegisterFacets,
   mvRegisterFacets,
+  pnCounterFacets,
   presenceFacets,
   registerFacets,
 } from './facets-values'

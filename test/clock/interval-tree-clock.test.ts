@@ -11,8 +11,9 @@ import {
   itcReceive,
   itcSeed,
   itcSend,
+  itcText,
+  parseItc,
 } from '../../src/clocks/interval-tree-clock'
-import { itcText, parseItc } from '../../src/clocks/interval-tree-text'
 import { deepFreeze, orderOf } from './history'
 
 interface Holder {

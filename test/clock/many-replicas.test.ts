@@ -49,11 +49,11 @@ const joined = (a: ReadonlyMap<ReplicaId, number>, b: ReadonlyMap<ReplicaId, num
 function unshared(map: ReplicaMap<unknown>, other: ReplicaMap<unknown>): number {
   const nodesOf = (of: ReplicaMap<unknown>) => {
     const nodes: Node<unknown>[] = [(of as unknown as { [heapPart]: Node<unknown> })[heapPart]]
-    for (const node of nodes) if (node.nodes0 !== undefined) nodes.push(...node.nodes0)
+    for (const node of nodes) if (node.nodes !== undefined) nodes.push(...node.nodes)
     return nodes
   }
   const known = new Set(nodesOf(other))
-  return nodesOf(map).reduce((sum, node) => sum + (known.has(node) ? 0 : (node.nodes0 ?? node.ids).length), 0)
+  return nodesOf(map).reduce((sum, node) => sum + (known.has(node) ? 0 : (node.nodes ?? node.ids).length), 0)
 }
 
 describe('a map of many replicas', () => {

@@ -11,7 +11,7 @@ export interface Samples {
 }
 
 /** Ids that are also properties of objects or of a clock's inner form, or that objects reorder. */
-export const oddIds = ['__proto__', 'constructor', 'toJSON', 'ids', 'values', 'children', 'get', 'length', '10', '9']
+export const oddIds = ['__proto__', 'constructor', 'toJSON', 'ids', 'values', 'nodes', 'get', 'length', '10', '9']
 
 /** More than 256, so that maps keep them in a tree. */
 const manyIds = Array.from({ length: 270 }, (_, i) => `r${i}`)

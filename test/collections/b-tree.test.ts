@@ -3,14 +3,15 @@ import { describe, expect, test } from 'vitest'
 import {
   type BTree,
   bTree,
+  bTreeConcat,
   bTreeGet,
   bTreeInsert,
   bTreeRemove,
   bTreeReplace,
   bTreeSize,
+  bTreeSlice,
   bTreeSplice,
 } from '../../src/core/collections/b-tree'
-import { bTreeConcat, bTreeSlice } from '../../src/core/collections/b-tree-concat'
 import { bTreeDiff } from '../../src/core/collections/b-tree-diff'
 import { bTreeEditor } from '../../src/core/collections/b-tree-editor'
 import type { BTreeNode, Measure } from '../../src/core/collections/b-tree-node'

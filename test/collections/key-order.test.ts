@@ -1,9 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { champOf } from '../../src/core/collections/champ'
-import { champFrom } from '../../src/core/collections/champ-build'
+import { champFrom, eachSorted } from '../../src/core/collections/champ-build'
 import { champsEqual } from '../../src/core/collections/champ-join'
-import { eachSorted } from '../../src/core/collections/champ-sort'
 import { compareKeys, type Scalar } from '../../src/core/collections/key'
 
 // Few units and long common beginnings, so that many keys agree for a while.

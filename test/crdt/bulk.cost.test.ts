@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { champOf, sortedEntries } from '../../src/core/collections/champ'
-import { eachSorted } from '../../src/core/collections/champ-sort'
+import { eachSorted } from '../../src/core/collections/champ-build'
 import { change, lwwMap, replica } from '../../src/index'
 import { stepsOf } from '../support/steps'
 

@@ -22,10 +22,10 @@ import { expect } from 'vitest'
 import { subtractContexts } from '../../src/clocks/causal-context'
 import { textOf } from '../../src/codec/plain'
 import { changeInScope } from '../../src/replica/change'
+import { storedChanges } from '../../src/replica/changes-since'
 import { nextChangeOf } from '../../src/replica/next-change'
 import { deltaOf } from '../../src/replica/replica'
 import { blankDelta, rebaseDelta } from '../../src/replica/settle'
-import { storedChanges } from '../../src/replica/stored-changes'
 
 type Version = Delta<AnyCrdt>
 type Work = Parameters<typeof changeInScope<AnyCrdt>>[2]

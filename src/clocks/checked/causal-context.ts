@@ -1,14 +1,41 @@
-/**
- * The public functions on causal contexts. Each checks its arguments, then calls `../causal-context.ts`.
- */
+/** The public functions on dots and causal contexts. Each validates its arguments, then calls the internal one. */
 
 import type { CausalContext } from '../causal-context'
 import * as contexts from '../causal-context'
-import { counterMax } from '../dot'
-import { contextInput, readRangeEnd, readRangeStart } from '../input/contexts'
+import * as dots from '../dot'
+import { counterMax, type Dot } from '../dot'
+import { contextInput, readDot, readRangeEnd, readRangeStart } from '../input/clocks'
+import { type VectorLike, vectorInput } from '../input/maps'
 import { readId, readInteger } from '../input/scalars'
-import { type VectorLike, vectorInput } from '../input/vectors'
 import type { VersionVector } from '../version-vector'
+
+/**
+ * Formats a dot as `counter@replica`.
+ *
+ * @example
+ * ```ts
+ * import { dot, dotText } from 'meldkit/clocks'
+ *
+ * dotText(dot('alice', 3)) // => '3@alice'
+ * ```
+ */
+export function dotText(of: Dot): string {
+  return dots.dotText(readDot(of))
+}
+
+/**
+ * Compares two dots for sorting: by replica id (UTF-16 code units), then by counter. Encodings use this order.
+ *
+ * @example
+ * ```ts
+ * import { compareDots, dot } from 'meldkit/clocks'
+ *
+ * compareDots(dot('alice', 9), dot('bob', 1)) < 0 // => true
+ * ```
+ */
+export function compareDots(a: Dot, b: Dot): number {
+  return dots.compareDots(readDot(a), readDot(b))
+}
 
 /**
  * Returns the causal context that contains exactly the dots `from` to `to` of one replica, inclusive.

@@ -1,13 +1,27 @@
-/**
- * The public functions on replica maps. Each checks its arguments, then calls `../replica-map.ts`.
- */
+/** The public functions on replica ids and maps. Each validates its arguments, then calls the internal one. */
 
 import { isObject } from '../../core/base/objects'
 import { mapReader, readPairs } from '../input/maps'
 import { checkTheSource, hasFields, readId, refuseClock } from '../input/scalars'
 import type { ReplicaId } from '../replica-id'
+import * as ids from '../replica-id'
 import type { ReplicaMap } from '../replica-map'
 import * as maps from '../replica-map'
+
+/**
+ * Splits a replica id into its name and incarnation.
+ *
+ * @example
+ * ```ts
+ * import { replicaId } from 'meldkit'
+ * import { replicaIdParts } from 'meldkit/clocks'
+ *
+ * replicaIdParts(replicaId('till-1#7')) // => { name: 'till-1', incarnation: 7 }
+ * ```
+ */
+export function replicaIdParts(id: ReplicaId): { readonly name: string; readonly incarnation: number } {
+  return ids.replicaIdParts(ids.replicaId(readId(id, 'replicaIdParts')))
+}
 
 /**
  * Returns the value for a replica id, or `undefined`.

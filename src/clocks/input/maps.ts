@@ -4,11 +4,24 @@
  * A map that is already valid is returned as it is. Long arrays and the nodes of a large map are checked only once, so
  * a chain of calls pays only for the parts that are new.
  */
+
+import { show } from '../../core/base/error'
 import { hasClass, heapPart } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
+import { counterMax } from '../dot'
 import type { ReplicaId } from '../replica-id'
 import { eachReplica, foldReplicasOnce, isLargeMap, type ReplicaMap, replicaMapOf } from '../replica-map'
-import { checkOnce, checkTheSource, type Fields, hasFields, readId, refuseClock } from './scalars'
+import {
+  checkOnce,
+  checkTheSource,
+  type Fields,
+  hasFields,
+  isIntegerIn,
+  numberOf,
+  readId,
+  readInteger,
+  refuseClock,
+} from './scalars'
 
 /** Describes one kind of map and its values. */
 interface MapKind<Value> {
@@ -137,3 +150,42 @@ export function plainObjectOf<Value, Plain>(
   eachReplica(map, (value, id) => entries.push([id, convert(value)]))
   return Object.fromEntries(entries)
 }
+
+/** A version vector or vector clock, or its counters by replica id as a plain object or a Map. */
+export type VectorLike = ReplicaMap<number> | Readonly<Record<string, number>> | ReadonlyMap<string, number>
+
+/** Creates a reader of vectors. `fromJson` is the function that its errors recommend for text. */
+export function vectorReader(
+  name: string,
+  fromJson: string,
+  readCounter: (counter: unknown, id: ReplicaId) => number = (counter, id) =>
+    readInteger(counter, name, { part: 'the counter', id }),
+): MapReader<number> {
+  return mapReader({
+    name,
+    remedy: `Pass counters such as { alice: 2 }, or {} for none. Read JSON text with ${fromJson}.`,
+    isValid: isPositive,
+    looksLikeEntry: value => typeof numberOf(value) === 'number',
+    parse(counter, id) {
+      if (Array.isArray(counter))
+        refuseClock(name, `one counter for ${show(id)}`, counter, 'Convert a causal context with versionOf.')
+      return readCounter(counter, id) || undefined
+    },
+  })
+}
+
+function isPositive(counter: unknown): boolean {
+  return isIntegerIn(counter, 1)
+}
+
+export const vectorClockInput = /* @__PURE__ */ vectorReader('Vector clock', 'vectorClockFromJson')
+
+/** Reads the arguments of functions such as `joinVersions`, which also accept the larger counters of vector clocks. */
+export const vectorInput = /* @__PURE__ */ vectorReader('Version vector', 'versionVectorFromJson')
+
+/** Its `copy` also requires that each counter is that of a dot. */
+export const storedVersionInput = /* @__PURE__ */ vectorReader(
+  'Version vector',
+  'versionVectorFromJson',
+  (counter, id) => readInteger(counter, 'Version vector', { part: 'the counter', id, max: counterMax }),
+)

@@ -3,8 +3,103 @@
  *
  * Each node is created once with its final arrays. Inserting entries one by one would rewrite it many times.
  */
-import { type AnyChamp, blankSlots, type Champ, champNode, champSingle, emptyChamp, popcount } from './champ'
-import { hashKey, type Scalar } from './key'
+
+import { type AnyChamp, blankSlots, type Champ, champEach, champNode, champSingle, emptyChamp, popcount } from './champ'
+import { compareKeys, hashKey, type Scalar } from './key'
+
+/** Calls `visit` for each entry, ascending by key. O(n log n). */
+export function eachSorted<Key extends Scalar, Value>(
+  map: Champ<Key, Value>,
+  visit: (value: Value, key: Key) => void,
+): void {
+  const { size } = map
+  if (size < 2) {
+    champEach(map, visit)
+    return
+  }
+  const slots = new Array<unknown>(2 * size)
+  const order = new Uint32Array(size)
+  let count = 0
+  champEach(map, (value, key) => {
+    order[count / 2] = count
+    slots[count++] = key
+    slots[count++] = value
+  })
+  sortByKey(order, slots as Scalar[], 0)
+  for (let i = 0; i < size; i++) {
+    // Sorted entries are scattered in memory, so this loop prefetches the next 64. It writes to a slot that was already
+    // consumed, or the engine would remove the loop.
+    if (i % 64 === 63)
+      for (let next = i; next < i + 64 && next < size; next++) {
+        const at = order[next] as number
+        order[0] =
+          typeof slots[at] === 'string' && typeof (slots[at + 1] as readonly unknown[] | null)?.[0] === 'object' ? 1 : 0
+      }
+    const at = order[i] as number
+    visit(slots[at + 1] as Value, slots[at] as Key)
+  }
+}
+
+/**
+ * Sorts indices into `keys` by their keys, which agree before the code unit `at`.
+ *
+ * Comparing reads each string many times, and most reads miss the processor's cache. So a few code units of each key
+ * are packed into a number, the numbers are sorted, and only keys that agree in them are read again.
+ */
+function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): void {
+  const { length } = order
+  if (length < 16 || at >= packedMax) {
+    order.sort((a, b) => compareKeys(keys[a] as Scalar, keys[b] as Scalar))
+    return
+  }
+  // A rank has at most 53 bits.
+  const start = firstDifference(order, keys, at)
+  const end = start + Math.floor((21 + Math.clz32(length)) / 7)
+  const unsorted = order.slice()
+  const ranks = ranksOf(order, keys, start, end).sort()
+  for (let j = 0; j < length; ) {
+    const from = j
+    const units = Math.floor((ranks[j] as number) / length)
+    for (; j < length && (ranks[j] as number) < (units + 1) * length; j++)
+      order[j] = unsorted[(ranks[j] as number) - units * length] as number
+    // After the end of a key or a non-ASCII code unit, fall back on comparisons.
+    if (j > from + 1) sortByKey(order.subarray(from, j), keys, (units % 128) % 127 === 0 ? packedMax : end)
+  }
+}
+
+/** Keys with a common prefix of this length are sorted by comparison. */
+const packedMax = 100
+
+/** Returns where the common prefix of the keys ends, which is at `at` or later. */
+function firstDifference(order: Uint32Array, keys: readonly Scalar[], at: number): number {
+  const first = keys[order[0] as number]
+  if (typeof first !== 'string') return at
+  let end = first.length
+  for (let j = 1; j < order.length && end > at; j++) {
+    const key = keys[order[j] as number]
+    let i = at
+    if (typeof key === 'string') while (i < end && key.charCodeAt(i) === first.charCodeAt(i)) i++
+    end = i
+  }
+  return end
+}
+
+/** Returns for each key a number made of its code units from `at` up to `end`, 7 bits each, and of its position. */
+function ranksOf(order: Uint32Array, keys: readonly Scalar[], at: number, end: number): Float64Array {
+  const ranks = new Float64Array(order.length)
+  for (let j = 0; j < order.length; j++) {
+    const key = keys[order[j] as number]
+    let units = 0
+    if (typeof key === 'string')
+      for (let i = at, unit = 0; i < end; i++) {
+        // Code units from 127 on get the same rank, so the following ones must be ignored.
+        if (unit < 127) unit = i < key.length ? Math.min(key.charCodeAt(i), 127) : 0
+        units = units * 128 + unit
+      }
+    ranks[j] = units * order.length + j
+  }
+  return ranks
+}
 
 /** The state of one build. Entries are identified by their index. */
 interface Build {
