@@ -23,7 +23,7 @@ import { expect, test } from 'vitest'
 import { changeInScope } from '../../src/replica/change'
 import { type Marks, marksFrom } from '../../src/types/sequences/rich-text/mark-lookup'
 import { anchorAt, markOp } from '../../src/types/sequences/rich-text/mark-op'
-import { indexMarks, placesOfMarks } from '../../src/types/sequences/rich-text/mark-walk'
+import { activeOps, extentsOf } from '../../src/types/sequences/rich-text/mark-walk'
 import { writeOp } from '../../src/types/sequences/rich-text/rich-state'
 import { eachSpan } from '../../src/types/sequences/span-tree'
 import { applyRich, richEdits } from '../arbitraries/rich-text'
@@ -36,16 +36,16 @@ type Unit = { text: string; marks: Marks }
 const unitsOf = (text: string, marks: Marks = {}): Unit[] => text.split('').map(text => ({ text, marks }))
 
 function walked([text, marks]: RichTextState): Unit[] {
-  const index = indexMarks(marks)
+  const ops = activeOps(marks)
   const units: Unit[] = []
-  const { starts, ends } = placesOfMarks(text.root, index)
+  const extents = ops.map(extentsOf(text.root, ops))
   let place = 0
   eachSpan(text.root, ({ isLive, content, length }) => {
     for (let i = 0; i < length; i++, place += 2)
       if (isLive)
         units.push({
           text: content![i]!,
-          marks: marksFrom(index.ops.filter((_, op) => starts[op]! <= place && place < ends[op]!)),
+          marks: marksFrom(ops.filter((_, op) => extents[op]![0] <= place && place < extents[op]![1])),
         })
   })
   return units

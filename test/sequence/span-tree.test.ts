@@ -12,8 +12,8 @@ import {
   type Node,
   nextSpan,
   pathIn,
+  seekBefore,
   seekIndex,
-  seekStart,
   spanAt,
   splice,
   treeOf,
@@ -64,7 +64,7 @@ function expectFound(root: Node<string>, spans: readonly Span<string>[], stride:
     }
     index += span.length
   })
-  seekStart(path)
+  seekBefore(path, rootRun, 0, 0)
   expect(spanAt(path)).toBe(spans[0])
 }
 

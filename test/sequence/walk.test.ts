@@ -3,7 +3,7 @@
 
 import { change, decode, encode, merge, type Replica, replica, type Text, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { adopter, walkPair } from '../../src/types/sequences/walk'
+import { walkPair } from '../../src/types/sequences/walk'
 
 const Note = text()
 type Version = Replica<Text>
@@ -26,7 +26,6 @@ function walked(a: Version, b: Version, skips = true): Walked {
   walkPair(
     a.state,
     b.state,
-    adopter(a.state.writerLogs),
     {
       onlyA: (_, from, to) => add('onlyA', to - from),
       onlyB: (_, from, to) => add('onlyB', to - from),

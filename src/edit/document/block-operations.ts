@@ -5,6 +5,7 @@
 import { isPlainObject, type Json } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
 import { checkFunction } from '../../store/context'
+import { isIndex } from '../../types/sequences/arrays'
 import { compact, objectUnit, paragraph, type Shape, type Values } from '../blocks'
 import { type Line, lineOf, type Span, sliced } from '../blocks-lines'
 import { commonText } from '../blocks-match'
@@ -216,6 +217,12 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
     return nodes[0] as Node
   }
 
+  /** Replaces a block with `nodes`, which may include the block itself. */
+  function substitute(node: Node, nodes: Node[]): Node {
+    const parent = parents.get(node) as Node
+    return replace(parent, parent.children.indexOf(node), 1, nodes)
+  }
+
   function insert(block: DocumentBlock, content: NewBlock, step: 0 | 1): Node {
     const [node, parent, ...others] = ancestry(block)
     return replace(parent, parent.children.indexOf(node) + step, 0, created(content, parent, others.length))
@@ -256,7 +263,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
     const isLast = parent.children.length === 1
     if (isCell(node.type)) replace(node, 0, node.children.length, created('', node, 0))
     else if (isLast && parent !== root) remove(parent)
-    else replace(parent, parent.children.indexOf(node), 1, isLast ? created('', root, 0) : [])
+    else substitute(node, isLast ? created('', root, 0) : [])
   }
 
   return {
@@ -287,7 +294,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
     },
     split(block, offset) {
       const [node, parent] = ancestry(block)
-      refuseUnless(Number.isInteger(offset) && offset >= 0 && offset <= node.text.length, () => {
+      refuseUnless(isIndex(offset, node.text.length), () => {
         return `expected an offset from 0 to ${node.text.length}, got ${show(offset)}.`
       })
       return replace(parent, parent.children.indexOf(node) + 1, 0, [splitOff(node, offset)])
@@ -313,12 +320,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
       const lines = ownLines.get(node) ?? []
       if (type === 'codeBlock' || lines.length < 2) return
       ownLines.set(node, lines.slice(0, 1))
-      replace(
-        parent,
-        parent.children.indexOf(node) + 1,
-        0,
-        lines.slice(1).map(line => nodeOf(node, [], [line])),
-      )
+      substitute(node, [node, ...lines.slice(1).map(line => nodeOf(node, [], [line]))])
     },
     wrap(block, type) {
       const [node, parent, ...others] = ancestry(block)
@@ -330,13 +332,13 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
         return nodeOf({ type }, [part ? around(part, depth + 1) : node])
       }
       refuseUnless(!isPart(node.type), () => `cannot wrap a ${node.type}. Wrap its content or its container.`)
-      return replace(parent, parent.children.indexOf(node), 1, [around(type, others.length + 1)])
+      return substitute(node, [around(type, others.length + 1)])
     },
     unwrap(container) {
-      const [node, parent] = ancestry(container)
+      const [node] = ancestry(container)
       refuseUnless(node.children.length > 0 && !isPart(node.type), () => `cannot unwrap a ${node.type}.`)
       const content = (child: Node): Node[] => (isPart(child.type) ? child.children.flatMap(content) : [child])
-      replace(parent, parent.children.indexOf(node), 1, node.children.flatMap(content))
+      substitute(node, node.children.flatMap(content))
     },
     remove,
   }

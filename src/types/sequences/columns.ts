@@ -10,9 +10,9 @@
  */
 
 import type { Runs } from '../../clocks/causal-context'
-import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, eachReplica, type ReplicaMap } from '../../clocks/replica-map'
-import { type Run, rootRun } from './run'
+import { indicesOf, pushTo } from './arrays'
+import type { Run } from './run'
 import { eachRun, type RunIndex } from './run-index'
 import type { Content } from './span'
 import { eachSpan, type Node } from './span-tree'
@@ -61,11 +61,7 @@ export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: Readonly
   if (countReplicas(writerLogs) === 1) return all
   // `all` is sorted by writer and start, which breaks ties between equal times.
   const byTime = new Map<number, Run[]>()
-  timesOf(all, lengths).forEach((time, i) => {
-    const others = byTime.get(time)
-    if (others === undefined) byTime.set(time, [all[i] as Run])
-    else others.push(all[i] as Run)
-  })
+  timesOf(all, lengths).forEach((time, i) => pushTo(byTime, time, all[i] as Run))
   return [...byTime.keys()].sort((a, b) => a - b).flatMap(time => byTime.get(time) as Run[])
 }
 
@@ -74,7 +70,7 @@ export function orderedRuns(writerLogs: ReplicaMap<WriterLog>, lengths: Readonly
  * Uses an explicit stack, because the tree can be very deep.
  */
 function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float64Array {
-  const places = new Map(all.map((run, i) => [run, i]))
+  const indices = indicesOf(all)
   const times = new Float64Array(all.length)
   /** The runs whose dependencies have been pushed. */
   const open = new Set<number>()
@@ -87,7 +83,7 @@ function timesOf(all: readonly Run[], lengths: ReadonlyMap<Run, number>): Float6
         continue
       }
       const run = all[at] as Run
-      const parent = run.parent === rootRun ? -1 : (places.get(run.parent as Run) as number)
+      const parent = indices.get(run.parent as Run) ?? -1
       const previous = all[at - 1]?.id === run.id ? at - 1 : -1
       // A forged history can have a cycle through a writer's previous run. That dependency is then ignored.
       const needsParent = parent >= 0 && times[parent] === 0
@@ -154,10 +150,6 @@ export function impliedParents(
     stack[top++] = i
   }
   return parents
-}
-
-export function placesOf(ids: readonly ReplicaId[]): ReadonlyMap<ReplicaId, number> {
-  return new Map(ids.map((id, i) => [id, i]))
 }
 
 /** Returns the counters that some runs cover, as maximal ranges. */

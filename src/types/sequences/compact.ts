@@ -9,7 +9,6 @@
 import {
   type CausalContext,
   type CollectedDots,
-  collectDot,
   contextOfDots,
   emptyContext,
   prefixOf,
@@ -18,18 +17,19 @@ import type { Dot } from '../../clocks/dot'
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
 import type { Horizon } from '../contract'
-import { deletionsWithin } from './delete-log'
+import { collectDeleted, deletionsWithin } from './delete-log'
+import { collectSpan, dotIn, splitBy } from './dots'
 import { dropElements } from './drop'
-import { edit, finish, runsOf } from './editor'
+import { edit, finish } from './editor'
 import { raiseFloor } from './join'
-import { eachRange, piecesOf } from './pending'
+import { piecesOf } from './pending'
 import { reviveAboveFloor, stillDeleted } from './revive'
 import type { Run } from './run'
 import { findRun } from './run-index'
 import type { Content } from './span'
 import { eachSpan } from './span-tree'
 import type { SequenceState } from './state'
-import { within } from './tombstones'
+import { parentDot, writerLogOf } from './state'
 
 /** Compacts a sequence, but keeps the `needed` elements. Returns `state` itself if nothing is dropped. O(n). */
 export function compactSequence<C extends Content>(
@@ -57,8 +57,7 @@ export function compactSequence<C extends Content>(
 export function deletedUpTo<C extends Content>({ writerLogs }: SequenceState<C>, floor: VersionVector): CausalContext {
   let deleted: CollectedDots
   eachReplica(writerLogs, ({ deletes }, by) => {
-    for (const { id, from, length } of deletionsWithin(deletes, 1, getOf(floor, by) ?? 0))
-      deleted = collectDot(deleted, id, from, from + length - 1)
+    deleted = collectDeleted(deletionsWithin(deletes, 1, getOf(floor, by) ?? 0), deleted)
   })
   return contextOfDots(deleted)
 }
@@ -80,50 +79,29 @@ function droppable<C extends Content>(
       run = run.parent
     }
   }
-  let rows: CollectedDots
-  let row: readonly [run: Run, length: number] | undefined
-  const endRow = (): void => {
-    if (row !== undefined) keep(...row)
-    row = undefined
-  }
+  // 1. Keep everything except the interior of each range of stable tombstones.
+  let rangeEnd: readonly [run: Run, length: number] | undefined
   eachSpan(state.root, span => {
-    const { run, offset, length } = span
-    const first = run.start + offset
-    let next = first
-    eachRange(span.isLive ? [] : within(stable, run.id, first, first + length - 1), (low, high) => {
-      if (low > next) endRow()
-      const from = row ? low : low + 1
-      if (!row) keep(run, low - run.start + 1)
-      if (from <= high) rows = collectDot(rows, run.id, from, high)
-      row = [run, high - run.start + 1]
-      next = high + 1
+    const { run, offset, length, isLive } = span
+    splitBy(isLive ? emptyContext() : stable, dotIn(span, 0), length, (from, to, isStable) => {
+      if (!isStable) {
+        keep(run, offset + to)
+        if (rangeEnd) keep(...rangeEnd)
+      } else if (!rangeEnd) keep(run, offset + from + 1)
+      rangeEnd = isStable ? [run, offset + to] : undefined
     })
-    if (next < first + length) endRow()
   })
-  endRow()
-  const candidates = contextOfDots(rows)
-  eachSpan(state.root, ({ run, offset, length }) => {
-    const first = run.start + offset
-    const free = within(candidates, run.id, first, first + length - 1)
-    const isLastFree = free.length > 0 && free[free.length - 1] === first + length - 1
-    if (!isLastFree) keep(run, offset + length)
-    else if ((free[free.length - 2] as number) > first) keep(run, (free[free.length - 2] as number) - run.start)
-  })
-  const editor = edit(state, null)
-  const parents = piecesOf(state.pending).map(({ parentId, parentCounter }) => ({
-    id: parentId,
-    counter: parentCounter,
-  }))
-  for (const { id, counter } of [...parents, ...needed]) {
-    const run = counter === 0 ? undefined : findRun(runsOf(editor, id), counter)
+  if (rangeEnd) keep(...rangeEnd)
+  // 2. Keep the elements that pending pieces or the caller refer to.
+  for (const { id, counter } of [...piecesOf(state.pending).map(parentDot), ...needed]) {
+    const run = findRun(writerLogOf(state, id).runs, counter)
     if (run !== undefined) keep(run, counter - run.start + 1)
   }
+  // 3. Drop the rest of each run.
   let dropped: CollectedDots
-  eachSpan(state.root, ({ run, offset, length }) => {
-    const first = run.start + Math.max(offset, kept.get(run) ?? 0)
-    eachRange(within(candidates, run.id, first, run.start + offset + length - 1), (low, high) => {
-      dropped = collectDot(dropped, run.id, low, high)
-    })
+  eachSpan(state.root, span => {
+    const from = Math.max(0, (kept.get(span.run) ?? 0) - span.offset)
+    if (from < span.length) dropped = collectSpan(dropped, span, from, span.length)
   })
   return contextOfDots(dropped)
 }

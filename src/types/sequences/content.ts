@@ -55,10 +55,10 @@ export interface PatchCollector<C> {
 }
 
 /**
- * The steps of join and since that only lists of children need; `list-patches.ts` describes each. Shared code calls
- * them through the rules, so that a program with only texts does not ship them.
+ * The steps that only lists of nested CRDTs need; `list-patches.ts` describes them. Shared code calls them through this
+ * interface, so that a program with only texts does not bundle them.
  */
-interface PatchSteps<C extends Content> {
+export interface ElementRules<C extends Content> {
   joinEdits(
     a: SequenceState<C>,
     b: SequenceState<C>,
@@ -77,37 +77,34 @@ interface PatchSteps<C extends Content> {
   joinRevivedChildren(a: Revivals<C>, b: Revivals<C>, floor: VersionVector, seenByA: Seen, seenByB: Seen): Revivals<C>
   joinedFresh(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C>
   joinedAbsent(span: Span<C>, patches: readonly Patch[], seenByA: Seen, seenByB: Seen): Span<C> | null
-  patchPlaced(editor: Editor<C>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean
+  joinedBoth(span: Span<C>, theirs: C, from: number, seenByA: Seen, seenByB: Seen): Span<C> | null
   placePatches(editor: Editor<C>, id: ReplicaId, from: number, to: number): void
   keepAsPatches(span: Span<C>, patches: Patch[]): void
-  forgetPatches(editor: Editor<C>, span: Span<C>): void
+  takePatches(editor: Editor<C>, id: ReplicaId, from: number, to: number): readonly Patch[]
   replaceContent(editor: Editor<C>, span: Span<C>): void
   patchesSince(newer: SequenceState<C>, older: SequenceState<C>, gap: Gap): PatchCollector<C>
-}
-
-/** The merge rules for elements that contain nested CRDTs. */
-export interface ElementRules<C extends Content> extends PatchSteps<C> {
-  /** The content with a delta joined into one of its entries; the same when it adds nothing. */
-  patch(content: C, at: number, delta: unknown, seenByA: Seen, seenByB: Seen): C
-  /** The join of two deltas of one element. */
-  joinPatches(a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown
-  /** What `length` entries of `a` are with those of `b`; null where these add nothing. */
-  join(a: C, from: number, b: C, bFrom: number, length: number, seenByA: Seen, seenByB: Seen): C | null
-  /** What a reader lacks of one entry, which it holds as `older` or not at all; undefined for nothing. */
-  since(newer: C, at: number, older: C | null, olderAt: number, gap: Gap): unknown
-  /** The content of one element that holds a state. */
-  holding(state: unknown): C
-  /** So many entries that hold nothing. */
+  /** Returns the delta between two contents of one element; undefined if it is empty. */
+  since(newer: C, older: C | null | undefined, gap: Gap): C | undefined
+  /** Returns `length` empty children. */
   blank(length: number): C
-  /** The patches that remove what these wrote, but for the elements that are `deleted` anyway. */
+  /** Returns the patches that clear what these wrote, except for elements that are `deleted` anyway. */
   clearPatches(patches: readonly Patch[], deleted: CausalContext): readonly Patch[]
   writePatches(writer: Writer, patches: readonly Patch[]): void
   readPatches(reader: Reader): readonly Patch[]
-  /** What an entry holds of which nothing is known, and a delta that says nothing. */
-  readonly nothing: unknown
 }
 
 /** Returns true if a join may remove entries from one state because the other has seen them and lacks them. */
 export function mayLose(seenByOther: Seen, seenBySide: Seen): boolean {
   return !touchesOnlyNamed(seenByOther) || seenBySide.names === true
+}
+
+/** Writes a list of tuples. It avoids `writer.list`, which the check for removal-only changes takes for new elements. */
+export function writeTuples<Row>(writer: Writer, rows: readonly Row[], write: (row: Row, index: number) => void): void {
+  writer.beginList(rows.length)
+  for (let i = 0; i < rows.length; i++) {
+    writer.beginTuple()
+    write(rows[i] as Row, i)
+    writer.end()
+  }
+  writer.end()
 }

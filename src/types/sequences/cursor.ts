@@ -3,12 +3,11 @@
  */
 
 import { type Dot, dot, dotText } from '../../clocks/dot'
-import { getOf } from '../../clocks/replica-map'
 import { invariant, show } from '../../core/base/error'
-import { findRun } from './run-index'
 import type { Content } from './span'
-import { dotAtIndex, indexAtPath, type Path, pathIn, seekElement, spanAt } from './span-tree'
+import { dotAtIndex, indexAtPath, spanAt } from './span-tree'
 import type { SequenceState } from './state'
+import { pathTo } from './state'
 
 // A type, not an interface, so that it is assignable to `Json`.
 /**
@@ -45,14 +44,6 @@ export function indexOf<C extends Content>(state: SequenceState<C>, { side, dot:
   )
   const split = text.indexOf('@')
   return indexBeside(state, dot(text.slice(split + 1), Number(text.slice(0, split))), side === 'after')
-}
-
-/** Returns the path to an element, which may be a tombstone; undefined if the state lacks it. O(log n). */
-export function pathTo<C extends Content>(state: SequenceState<C>, { id, counter }: Dot): Path<C> | undefined {
-  const runs = getOf(state.writerLogs, id)?.runs
-  const run = runs && findRun(runs, counter)
-  const path = pathIn(state.root, null)
-  return run && seekElement(path, run, counter - run.start) ? path : undefined
 }
 
 /** Returns the index before or after an element. */

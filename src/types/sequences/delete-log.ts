@@ -6,7 +6,8 @@
  * Earlier entries are in a persistent tree.
  */
 
-import type { Runs } from '../../clocks/causal-context'
+import type { CollectedDots, Runs } from '../../clocks/causal-context'
+import { collectDot } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { withShapeKept } from '../../core/base/prototype'
 import {
@@ -240,4 +241,11 @@ export function deleteLogWithin(log: DeleteLog, runs: Runs): DeleteLog {
   for (let i = 0; i < runs.length; i += 2)
     for (const deletion of deletionsWithin(log, runs[i] as number, runs[i + 1] as number)) found.push(deletion)
   return deleteLogOf(found)
+}
+
+/** Collects the dots of the elements that some deletions delete. */
+export function collectDeleted(deletions: readonly Deletion[], collected?: CollectedDots): CollectedDots {
+  let dots = collected
+  for (const { id, from, length } of deletions) dots = collectDot(dots, id, from, from + length - 1)
+  return dots
 }

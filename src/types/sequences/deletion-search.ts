@@ -5,11 +5,12 @@
  * edited would need a new summary for each version. So a part gets one only after a number of searches in proportion to
  * its size.
  */
+
 import { type CausalContext, contextOfDots, runReaching } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { everyReplica, getOf, type ReplicaMap } from '../../clocks/replica-map'
 import { isInner, type Sorted } from '../../core/collections/sorted'
-import { type DeleteLog, type Deletion, deletionsOf } from './delete-log'
+import { collectDeleted, type DeleteLog, type Deletion, deletionsOf } from './delete-log'
 import type { WriterLog } from './state'
 
 /** The summary of a part, or a countdown to it: it starts at the number of leaves, and each search pays for four. */
@@ -32,9 +33,8 @@ export function eachDeletionNear(
         const runs = getOf(known, id) ?? []
         return (runs[runReaching(runs, wanted[0] as number)] ?? Infinity) > (wanted.at(-1) as number)
       })
-    const all = known > 0 ? [] : logs().flatMap(log => deletionsOf(log))
-    const dots = all.map(({ id, from, length }) => ({ id, counter: from, to: from + length - 1 }))
-    summaries.set(part, known > 0 ? known - 4 : contextOfDots(dots))
+    if (known > 0) summaries.set(part, known - 4)
+    else summaries.set(part, contextOfDots(collectDeleted(logs().flatMap(log => deletionsOf(log)))))
     return false
   }
   const search = (node: Sorted<Deletion>, by: ReplicaId): void => {

@@ -5,29 +5,23 @@
  * replica, so replicas still converge.
  */
 
-import {
-  addRange,
-  type CausalContext,
-  hasSeen,
-  joinContexts,
-  sameContexts,
-  subtractContexts,
-  subtractRuns,
-} from '../../clocks/causal-context'
+import { type CausalContext, joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import { compareDots } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { mapReplicas } from '../../clocks/replica-map'
 import type { Seen } from '../contract'
+import { pushTo } from './arrays'
 import type { ElementRules } from './content'
+import { dotIn, dotsOfSpans, hasDot, splitBy } from './dots'
 import { type Editor, flush } from './editor'
 import { partOfPiece } from './integrate'
-import { eachRange, piecesOf } from './pending'
+import { piecesOf } from './pending'
 import type { Run } from './run'
 import { runIndexOf } from './run-index'
 import { appendSpan, type Content, partOf, type Span } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { makePending, type Patch, type Piece, pieceOf } from './state'
-import { within } from './tombstones'
+import { makePending, type Patch, type Piece, parentDot, pieceOf } from './state'
 
 /** Drops the elements with these dots. O(n). */
 export function dropElements<C extends Content>(
@@ -54,11 +48,10 @@ export function dropElements<C extends Content>(
     const stays: Span<C>[] = []
     for (const span of kept) {
       if (hasParentIn(span, cut)) {
-        const { run, offset, length } = span
         // Pending pieces carry no child states. Those are kept as patches.
         orphans.push(pieceOf(span, span.content && rules?.blank(span.length)))
         rules?.keepAsPatches(span, held)
-        cut = addRange(cut, run.id, run.start + offset, run.start + offset + length - 1)
+        cut = joinContexts(cut, dotsOfSpans([span]))
       } else stays.push(span)
     }
     kept = stays
@@ -67,17 +60,12 @@ export function dropElements<C extends Content>(
   for (const span of kept) appendSpan(merged, span)
   if (isFound || orphans.length > 0) {
     editor.path.root = treeOf(merged)
-    const runs = new Map<ReplicaId, Set<Run>>()
-    for (const { run } of merged) {
-      const own = runs.get(run.id)
-      if (own === undefined) runs.set(run.id, new Set([run]))
-      else own.add(run)
-    }
+    const runs = new Map<ReplicaId, Run[]>()
+    for (const run of new Set(merged.map(span => span.run))) pushTo(runs, run.id, run)
     editor.writerLogs = mapReplicas(editor.writerLogs, (writerLog, id) => {
-      const own = [...(runs.get(id) ?? [])].sort((a, b) => a.start - b.start)
+      const own = (runs.get(id) ?? []).sort((a, b) => a.start - b.start)
       return { runs: runIndexOf(own), deletes: writerLog.deletes }
     })
-    editor.id = null
   }
   const { gone, lost, dropped, patches } = editor.pending
   const pieces = [...piecesOf(editor.pending), ...orphans].flatMap(piece => {
@@ -92,11 +80,11 @@ export function dropElements<C extends Content>(
   editor.pending = makePending(
     null,
     pieces,
-    gone === null ? null : subtractContexts(gone, dots),
+    gone && subtractContexts(gone, dots),
     subtractContexts(lost, dots),
     rest,
     patches
-      .filter(({ id, counter }) => !hasSeen(dots, id, counter))
+      .filter(patch => !hasDot(dots, patch))
       .concat(held)
       .sort(compareDots),
   )
@@ -104,31 +92,26 @@ export function dropElements<C extends Content>(
 
 /** Returns true if the parent of a span's first element is among these dots. */
 export function hasParentIn<C extends Content>(span: Span<C>, dots: CausalContext): boolean {
-  const { parentId, parentCounter } = pieceOf(span)
-  return hasSeen(dots, parentId, parentCounter)
+  return hasDot(dots, parentDot(pieceOf(span)))
 }
 
 /** Returns the parts of a span whose dots are not in `seen`. An unaffected span keeps its identity. */
 export function unseenParts<C extends Content>(span: Span<C>, seen: CausalContext): Span<C>[] {
-  return unseen(seen, span.run.id, span.run.start + span.offset, span, partOf)
+  return unseen(seen, dotIn(span, 0), span, partOf)
 }
 
 /** The same for a piece. */
 export function unseenPieces<C extends Content>(piece: Piece<C>, seen: CausalContext): Piece<C>[] {
-  return unseen(seen, piece.id, piece.counter, piece, partOfPiece)
+  return unseen(seen, piece, piece, partOfPiece)
 }
 
 function unseen<Whole extends { readonly length: number }>(
   seen: CausalContext,
-  id: ReplicaId,
-  first: number,
+  first: Dot,
   whole: Whole,
   slice: (whole: Whole, from: number, to: number) => Whole,
 ): Whole[] {
-  const last = first + whole.length - 1
   const parts: Whole[] = []
-  eachRange(subtractRuns([first, last], within(seen, id, first, last)), (from, to) => {
-    parts.push(slice(whole, from - first, to - first + 1))
-  })
+  splitBy(seen, first, whole.length, (from, to, isSeen) => isSeen || parts.push(slice(whole, from, to)))
   return parts
 }

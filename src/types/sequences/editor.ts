@@ -4,12 +4,14 @@
  * `edit` opens a state and `finish` returns the next one. Nodes that carry the owner token are changed in place; all
  * other nodes are copied. Indices count visible elements.
  */
+
 import type { Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../../clocks/replica-map'
+import type { Scope } from '../contract'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
 import { hangsOn, left, makeRun, type Run, right, rootRun } from './run'
-import { addRun, findRun, type RunIndex } from './run-index'
+import { addRun, findRun } from './run-index'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import {
   isEmptyTree,
@@ -17,16 +19,17 @@ import {
   nextSpan,
   type Path,
   pathIn,
+  seekBefore,
   seekElement,
   seekGap,
   seekIndex,
-  seekStart,
   spanAt,
   splice,
   treeOf,
 } from './span-tree'
 import {
   goneOf,
+  insertDelta,
   makePending,
   noPending,
   noPendingPlaced,
@@ -47,26 +50,21 @@ export interface Editor<C extends Content> {
   writerLogs: ReplicaMap<WriterLog>
   /** Changed logs that are not yet in `writerLogs`. They are batched, because each update copies that map. */
   written: Map<ReplicaId, WriterLog> | null
-  /** The log that is being written to, not yet in `writerLogs`. */
+  /** The writer whose log was changed last, and that log. Most edits change only one, and need no `written`. */
   id: ReplicaId | null
-  writerLog: WriterLog
-  runs: RunIndex
-  deletes: DeleteLog
+  log: WriterLog
   pending: Pending<C>
   floor: SequenceState<C>['floor']
 }
 
 export function edit<C extends Content>(state: SequenceState<C>, owner: object | null): Editor<C> {
-  const writerLog = noWriterLog()
   return {
     start: state,
     path: pathIn(state.root, owner),
     writerLogs: state.writerLogs,
     written: null,
     id: null,
-    writerLog,
-    runs: writerLog.runs,
-    deletes: writerLog.deletes,
+    log: noWriterLog(),
     pending: state.pending,
     floor: state.floor,
   }
@@ -81,39 +79,44 @@ export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   return settledState(path.root, writerLogs, pending, floor, start.revivals)
 }
 
-/** Makes the log of a writer the current one. */
-export function openWriterLog<C extends Content>(editor: Editor<C>, id: ReplicaId): void {
-  if (editor.id === id) return
-  const { id: last, writerLog, runs, deletes } = editor
-  if (last !== null && (runs !== writerLog.runs || deletes !== writerLog.deletes)) {
-    editor.written ??= new Map()
-    editor.written.set(last, { runs, deletes })
-  }
-  editor.id = id
-  editor.writerLog = lineOf(editor, id)
-  editor.runs = editor.writerLog.runs
-  editor.deletes = editor.writerLog.deletes
+/** Returns the log of a writer, including unflushed changes. */
+export function logIn<C extends Content>(editor: Editor<C>, id: ReplicaId): WriterLog {
+  return editor.id === id ? editor.log : (editor.written?.get(id) ?? writerLogOf(editor, id))
 }
 
-function lineOf<C extends Content>(editor: Editor<C>, id: ReplicaId): WriterLog {
-  return editor.written?.get(id) ?? writerLogOf(editor, id)
+function setLog<C extends Content>(editor: Editor<C>, id: ReplicaId, log: WriterLog): void {
+  if (editor.id !== null && editor.id !== id) {
+    editor.written ??= new Map()
+    editor.written.set(editor.id, editor.log)
+  }
+  editor.id = id
+  editor.log = log
+}
+
+/** Replaces the delete log of a writer with `update(log, argument)`. */
+export function updateDeletes<C extends Content, Argument>(
+  editor: Editor<C>,
+  id: ReplicaId,
+  update: (log: DeleteLog, argument: Argument) => DeleteLog,
+  argument: Argument,
+): void {
+  const log = logIn(editor, id)
+  const deletes = update(log.deletes, argument)
+  if (deletes !== log.deletes) setLog(editor, id, { runs: log.runs, deletes })
 }
 
 /** Stores all changed logs in `writerLogs`. */
 export function flush<C extends Content>(editor: Editor<C>): void {
-  const { id, writerLog, runs, deletes, written } = editor
-  if (written !== null) {
-    editor.written = null
-    editor.writerLogs = joinReplicaMaps(editor.writerLogs, replicaMapOf(written), (_, next) => next)
-  }
-  if (id === null || (runs === writerLog.runs && deletes === writerLog.deletes)) return
-  editor.writerLog = { runs, deletes }
-  editor.writerLogs = setOf(editor.writerLogs, id, editor.writerLog)
+  const { id, log, written } = editor
+  if (written !== null) editor.writerLogs = joinReplicaMaps(editor.writerLogs, replicaMapOf(written), (_, next) => next)
+  if (id !== null) editor.writerLogs = setOf(editor.writerLogs, id, log)
+  editor.id = editor.written = null
 }
 
-/** Returns the runs of a writer, including unflushed ones. */
-export function runsOf<C extends Content>(editor: Editor<C>, id: ReplicaId): RunIndex {
-  return editor.id === id ? editor.runs : lineOf(editor, id).runs
+/** Replaces some of the editor's pending parts. */
+export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
+  const { byParent, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
+  editor.pending = makePending(byParent, pieces, gone, lost, dropped, patches)
 }
 
 /**
@@ -141,7 +144,8 @@ export function insertAtStart<C extends Content>(
   content: C,
 ): Piece<C> {
   if (isEmptyTree(editor.path.root)) return insertFirst(editor, id, counter, content)
-  seekStart(editor.path)
+  // Nothing precedes the root, so this finds the first span.
+  seekBefore(editor.path, rootRun, 0, 0)
   editor.path.within = -1
   return insertBehind(editor, id, counter, content)
 }
@@ -186,11 +190,11 @@ export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, coun
 
 function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counter: number, content: C): Piece<C> {
   const run = makeRun(id, counter, rootRun, 0, right)
-  const { pieces, gone, lost, dropped, patches } = editor.pending
-  if (gone === null) {
+  if (editor.pending.gone === null) {
     flush(editor)
     const isNothing = editor.pending === noPending() && countReplicas(editor.writerLogs) === 0
-    editor.pending = isNothing ? noPendingPlaced() : makePending(null, pieces, goneOf(editor), lost, dropped, patches)
+    if (isNothing) editor.pending = noPendingPlaced()
+    else withPending(editor, { byParent: null, gone: goneOf(editor) })
   }
   addNewRun(editor, run)
   const span = makeSpan(run, 0, content.length, true, content)
@@ -199,8 +203,8 @@ function insertFirst<C extends Content>(editor: Editor<C>, id: ReplicaId, counte
 }
 
 export function addNewRun<C extends Content>(editor: Editor<C>, run: Run): void {
-  openWriterLog(editor, run.id)
-  editor.runs = addRun(editor.runs, run)
+  const { runs, deletes } = logIn(editor, run.id)
+  setLog(editor, run.id, { runs: addRun(runs, run), deletes })
 }
 
 /** Replaces the elements `from … to - 1` of the path's span with `fresh`, merging it with adjacent spans. */
@@ -240,26 +244,13 @@ export function deleteAt<C extends Content>(
     const span = spanAt(path)
     const length = Math.min(rest, span.length - path.within)
     const from = span.run.start + span.offset + path.within
-    deletions.push(deleteDots(editor, id, dots.take(), span.run.id, from, length))
+    const deletion = deletionOf(dots.take(), span.run.id, from, length)
+    markDeleted(path, path.within, length, true)
+    updateDeletes(editor, id, pushDeletion, deletion)
+    deletions.push(deletion)
     rest -= length
   }
   return deletions
-}
-
-/** Deletes `length` elements that show from the one at which the path points on, all in its span, by one dot. */
-function deleteDots<C extends Content>(
-  editor: Editor<C>,
-  by: ReplicaId,
-  counter: number,
-  id: ReplicaId,
-  from: number,
-  length: number,
-): Deletion {
-  const deletion = deletionOf(counter, id, from, length)
-  markDeleted(editor.path, editor.path.within, length, true)
-  openWriterLog(editor, by)
-  editor.deletes = pushDeletion(editor.deletes, deletion)
-  return deletion
 }
 
 /** Turns visible elements of the path's span into tombstones, which keep their content if `keeps` is set. */
@@ -282,6 +273,29 @@ export function replacePart<C extends Content>(
 
 /** Points the editor's path at an element. Returns false if it is not in the tree. */
 export function isFound<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
-  const run = findRun(runsOf(editor, id), counter)
+  const run = findRun(logIn(editor, id).runs, counter)
   return run !== undefined && seekElement(editor.path, run, counter - run.start)
+}
+
+/** Inserts directly after an element, before any tombstones there. Without that element, inserts at the start. */
+export function insertAfterDot<C extends Content>(
+  editor: Editor<C>,
+  after: Dot | undefined,
+  id: ReplicaId,
+  counter: number,
+  content: C,
+): Piece<C> {
+  return (after && isFound(editor, after) ? insertBehind : insertAtStart)(editor, id, counter, content)
+}
+
+/** Does the same as a local change. */
+export function emitInsertion<C extends Content>(
+  scope: Scope<SequenceState<C>>,
+  after: Dot | undefined,
+  content: C,
+): Piece<C> {
+  const editor = edit(scope.peek(), scope.owner())
+  const piece = insertAfterDot(editor, after, scope.writer, scope.take(content.length), content)
+  scope.emit(insertDelta(piece), finish(editor))
+  return piece
 }

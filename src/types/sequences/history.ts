@@ -4,16 +4,16 @@ import { type CausalContext, emptyContext, prefixOf, subtractContexts } from '..
 import { countReplicas, eachReplica, getOf, mapReplicas } from '../../clocks/replica-map'
 import { InvariantError } from '../../core/base/error'
 import { deleteLogWithin, lastDot } from './delete-log'
+import { dotIn, dotsOfPieces, dotsOfSpans, splitBy } from './dots'
 import { dropElements, unseenPieces } from './drop'
 import { edit, finish } from './editor'
 import { raiseFloor } from './join'
-import { eachRange, piecesOf } from './pending'
+import { piecesOf } from './pending'
 import { awaitedBy, holderOf, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
-import { appendSpan, type Content, makeSpan, partOf, type Span } from './span'
+import { appendSpan, type Content, partOf, type Span, withContent } from './span'
 import { eachSpan, treeOf } from './span-tree'
-import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceState } from './state'
-import { dotsOfPieces, dotsOfSpans, within } from './tombstones'
+import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceState, stateWith } from './state'
 
 /**
  * Returns the state of a replica that has seen exactly these dots. O(n).
@@ -39,24 +39,12 @@ export function sequenceAt<C extends Content>(
   }))
   const dead = goneOf({ pending: noPending<C>(), writerLogs })
   const spans: Span<C>[] = []
-  const add = (span: Span<C>): void => appendSpan(spans, span)
-  eachSpan(state.root, span => {
-    const { run, offset, length, content } = span
-    const first = run.start + offset
-    const gone = within(dead, run.id, first, first + length - 1)
-    let next = first
-    const revive = (to: number): void => {
-      if (next > to) return
-      const part = partOf(span, next - first, to - first + 1)
-      add(content === null ? part : makeSpan(run, part.offset, part.length, true, part.content))
-    }
-    eachRange(gone, (from, to) => {
-      revive(from - 1)
-      add(makeSpan(run, from - run.start, to - from + 1, false, partOf(span, from - first, to - first + 1).content))
-      next = to + 1
-    })
-    revive(first + length - 1)
-  })
+  eachSpan(state.root, span =>
+    splitBy(dead, dotIn(span, 0), span.length, (from, to, isDeleted) => {
+      const part = partOf(span, from, to)
+      appendSpan(spans, withContent(part, part.content, !isDeleted && part.content !== null))
+    }),
+  )
   // A piece may hold several changes.
   const later = subtractContexts(dotsOfPieces(state.pending.pieces), seen)
   const pieces = piecesOf(state.pending).flatMap(piece => unseenPieces(piece, later))
@@ -82,19 +70,13 @@ export function remembersAll<C extends Content>({ floor }: SequenceState<C>): bo
 
 /** Discards the delete logs and the content of tombstones. O(n). */
 export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C>): SequenceState<C> {
-  const deleted = mapReplicas(state.writerLogs, ({ deletes }) =>
-    lastDot(deletes) === 0 ? undefined : lastDot(deletes),
-  )
+  const deleted = mapReplicas(state.writerLogs, ({ deletes }) => lastDot(deletes) || undefined)
   // An undo that waits for another one keeps its content, although that is hidden.
   const waiting = state.revivals.filter(revival => holderOf(revival) && awaitedBy(revival).length > 0)
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
-  return reviveAboveFloor(
-    makeState(state.root, state.writerLogs, state.pending, state.floor, state.revivals.map(withLastingHolder)),
-    finish(editor),
-    waiting,
-  )
+  return reviveAboveFloor(stateWith(state, state.revivals.map(withLastingHolder)), finish(editor), waiting)
 }
 
 /**

@@ -4,12 +4,12 @@
  * There is no scan over conflicting items: an element's path in the Fugue tree determines its position, and one search
  * finds it. The neighbours there reveal whether the parent is present, because a subtree is contiguous.
  */
-import { addNewRun, type Editor, putSpan, runsOf } from './editor'
+import { addNewRun, type Editor, logIn, putSpan } from './editor'
 import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
 import { findRun } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
-import { isEmptyTree, nextSpan, type Path, seekBefore, seekElement, spanAt, treeOf } from './span-tree'
-import { makePiece, type Piece } from './state'
+import { isEmptyTree, nextSpan, type Path, seekBefore, spanAt, treeOf } from './span-tree'
+import { makePiece, type Piece, resizedPiece } from './state'
 
 /**
  * Inserts the elements of a piece that the tree lacks. Returns false if the parent is missing. O(log n · log depth).
@@ -18,12 +18,12 @@ export function placePiece<C extends Content>(editor: Editor<C>, piece: Piece<C>
   const { id, counter, length, parentId, parentCounter, side } = piece
   if (typeof piece.content !== 'string' && length > spanLengthMax) return placeInParts(editor, piece)
   if (side === right && parentId === id && parentCounter === counter - 1 && parentCounter > 0) {
-    const run = findRun(runsOf(editor, id), parentCounter)
+    const run = findRun(logIn(editor, id).runs, parentCounter)
     return run !== undefined && extendRun(editor, run, counter - run.start, piece)
   }
-  const known = findRun(runsOf(editor, id), counter)
+  const known = findRun(logIn(editor, id).runs, counter)
   if (known !== undefined && known.start === counter) return extendRun(editor, known, 0, piece)
-  const parent = parentCounter === 0 ? rootRun : findRun(runsOf(editor, parentId), parentCounter)
+  const parent = parentCounter === 0 ? rootRun : findRun(logIn(editor, parentId).runs, parentCounter)
   if (parent === undefined) return false
   const parentOffset = parentCounter - parent.start
   if (parentOffset > runLengthMax) return false
@@ -53,7 +53,7 @@ export function partOfPiece<C extends Content>(piece: Piece<C>, from: number, to
   if (from === 0 && to === piece.length) return piece
   const { id, counter, content } = piece
   const part = content === null ? null : (content.slice(from, to) as C)
-  if (from === 0) return makePiece(id, counter, to, piece.parentId, piece.parentCounter, piece.side, part)
+  if (from === 0) return resizedPiece(piece, to, part)
   return makePiece(id, counter + from, to - from, id, counter + from - 1, right, part)
 }
 
@@ -110,9 +110,4 @@ function hasParent<C extends Content>(path: Path<C>, cut: number, parent: Run, o
   if (cut < span.length) return hangsOn(parent, offset, side, span.run, span.offset + cut)
   const next = nextSpan(path)
   return next !== undefined && hangsOn(parent, offset, side, next.run, next.offset)
-}
-
-/** Whether an element is placed. */
-export function isPlaced<C extends Content>(editor: Editor<C>, run: Run | undefined, counter: number): boolean {
-  return run !== undefined && seekElement(editor.path, run, counter - run.start)
 }

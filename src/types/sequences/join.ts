@@ -20,6 +20,7 @@ import { countReplicas, eachReplica, everyDifferentReplica, getOf, joinReplicaMa
 import { joinVersions, type VersionVector } from '../../clocks/version-vector'
 import { itemsOf, unsharedItems } from '../../core/collections/sorted'
 import { keepsShared, type Seen, touchesOnlyNamed } from '../contract'
+import { sameItems } from './arrays'
 import { type ElementRules, mayLose } from './content'
 import {
   addDeletion,
@@ -29,18 +30,20 @@ import {
   partOfDeletion,
   withoutDeletions,
 } from './delete-log'
+import type { Elements } from './dots'
+import { dotsOfPieces, dotsOfSpans } from './dots'
 import { dropElements, hasParentIn, unseenParts, unseenPieces } from './drop'
-import { addNewRun, type Editor, edit, finish, flush, openWriterLog, putSpan, runsOf } from './editor'
+import { addNewRun, type Editor, edit, finish, flush, logIn, putSpan, updateDeletes, withPending } from './editor'
 import { placePiece, seekPlace } from './integrate'
-import { addPiece, applyPending, indexPendingDeletes, placePending, withPending } from './pending'
-import { joinRevivals, sameItems, unsharedRevivals } from './revival'
+import { addPiece, applyPending, indexPendingDeletes, placePending } from './pending'
+import { joinRevivals, unsharedRevivals } from './revival'
 import { differingElements, revive, withRevivals } from './revive'
 import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
 import { isEmptyTree, treeOf } from './span-tree'
-import { emptyState, goneOf, isPlainlyOther, makePending, noWriterLog, type Piece, type SequenceState } from './state'
-import { dotsOfPieces, dotsOfSpans, type Elements, markAllDeleted, markRangeDeleted } from './tombstones'
-import { adopter, type PairVisitor, walkPair } from './walk'
+import { emptyState, goneOf, isPlainlyOther, noWriterLog, type Piece, pieceOf, type SequenceState } from './state'
+import { markAllDeleted, markRangeDeleted } from './tombstones'
+import { type PairVisitor, walkPair } from './walk'
 
 /** Returns `a` itself if `b` adds nothing. `rules` is null unless the elements contain nested CRDTs. */
 export function joinSequences<C extends Content>(
@@ -133,12 +136,9 @@ export function raiseFloor<C extends Content>(editor: Editor<C>, to: VersionVect
   if (floor === editor.floor) return
   editor.floor = floor
   eachReplica(floor, (counter, by) => {
-    const log = getOf(editor.writerLogs, by)?.deletes
-    if (log === undefined) return
-    for (const { id, from, length } of deletionsWithin(log, 1, counter))
-      markRangeDeleted(editor, id, from, from + length - 1, false)
-    openWriterLog(editor, by)
-    editor.deletes = withoutDeletions(log, counter)
+    for (const deletion of deletionsWithin(logIn(editor, by).deletes, 1, counter))
+      applyDeletion(editor, deletion, false)
+    updateDeletes(editor, by, withoutDeletions, counter)
   })
 }
 
@@ -180,25 +180,27 @@ function joinTrees<C extends Content>(
       fresh.push(makeSpan(run, part.offset, part.length, part.isLive, part.content))
     },
     both(ours, from, theirs, bFrom, length) {
-      if (ours.isLive !== theirs.isLive && ours.isLive)
-        (theirs.content === null ? bare : dead).push(partOf(ours, from, from + length))
-      else if (!ours.isLive && !theirs.isLive && ours.content !== null && theirs.content === null)
-        bare.push(partOf(ours, from, from + length))
-      else if (ours.isLive && theirs.isLive && rules !== null && (ours.content !== theirs.content || looksIntoShared)) {
-        const content = rules.join(ours.content as C, from, theirs.content as C, bFrom, length, seenByA, seenByB)
-        if (content !== null) changed.push(makeSpan(ours.run, ours.offset + from, length, true, content))
+      if (theirs.content === null) {
+        if (ours.content !== null) bare.push(partOf(ours, from, from + length))
+      } else if (!theirs.isLive) {
+        if (ours.isLive) dead.push(partOf(ours, from, from + length))
+      } else if (ours.content !== theirs.content || looksIntoShared) {
+        const next = rules?.joinedBoth(partOf(ours, from, from + length), theirs.content, bFrom, seenByA, seenByB)
+        if (next) changed.push(next)
       }
     },
   }
-  walkPair(a, b, adopter(a.writerLogs), visit, !looksIntoShared)
+  walkPair(a, b, visit, !looksIntoShared)
   const absent = dropsFromB ? joinContexts(settledDots(seenByA, a), a.pending.dropped) : a.pending.dropped
   for (const span of fresh)
     for (const part of absent.ids.length > 0 ? unseenParts(span, absent) : [span]) {
       placeSpan(editor, part)
-      const first = part.run.start + part.offset
-      rules?.forgetPatches(editor, part)
-      applyPending(editor, part.run.id, first, first + part.length - 1, rules)
-      placed.push({ id: part.run.id, counter: first, length: part.length })
+      const piece = pieceOf(part)
+      const { id, counter, length } = piece
+      // `joinedFresh` has already merged these patches.
+      rules?.takePatches(editor, id, counter, counter + length - 1)
+      applyPending(editor, id, counter, counter + length - 1, rules)
+      placed.push(piece)
     }
   for (const span of changed) rules?.replaceContent(editor, span)
   for (const span of dead) markSpanDeleted(editor, span, true)
@@ -226,11 +228,10 @@ function settledDots<C extends Content>(seen: CausalContext, { pending }: Sequen
 
 /** Fast path for an empty tree: reuses the tree of `b`, and applies the local deletions to it. */
 function takeTree<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
-  const { pieces, lost, dropped, patches } = editor.pending
+  const { lost } = editor.pending
   editor.path.root = b.root
-  editor.pending = makePending(null, pieces, b.pending.gone ?? emptyContext(), b.pending.lost, dropped, patches)
+  withPending(editor, { byParent: null, gone: b.pending.gone ?? emptyContext(), lost: b.pending.lost })
   flush(editor)
-  editor.id = null
   editor.writerLogs = joinReplicaMaps(editor.writerLogs, b.writerLogs, ({ deletes }, theirs) =>
     deletes === noWriterLog().deletes ? theirs : { runs: theirs.runs, deletes },
   )
@@ -249,7 +250,7 @@ function markSpanDeleted<C extends Content>(editor: Editor<C>, { run, offset, le
 function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
   const { path } = editor
   const { run } = span
-  if (findRun(runsOf(editor, run.id), run.start) !== run) addNewRun(editor, run)
+  if (findRun(logIn(editor, run.id).runs, run.start) !== run) addNewRun(editor, run)
   if (isEmptyTree(path.root)) path.root = treeOf([span])
   else putSpan(path, span, seekPlace(path, run, span.offset))
 }
@@ -258,25 +259,23 @@ function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
 function joinDeletions<C extends Content>(editor: Editor<C>, b: SequenceState<C>): void {
   everyDifferentReplica(b.writerLogs, editor.writerLogs, ({ deletes: theirs }, _, by) => {
     if (theirs === noWriterLog().deletes) return true
-    openWriterLog(editor, by)
-    const ours = editor.deletes
+    const ours = logIn(editor, by).deletes
     if (theirs === ours) return true
     const floor = getOf(editor.floor, by) ?? 0
     for (const deletion of missingDeletions(ours, theirs)) {
       const kept = deletion.counter > floor ? deletion : partOfDeletion(deletion, floor + 1, counterMax)
       const forgotten = kept === deletion ? null : partOfDeletion(deletion, 1, floor)
-      if (forgotten !== null) markRangeDeleted(editor, forgotten.id, forgotten.from, endOf(forgotten), false)
+      if (forgotten !== null) applyDeletion(editor, forgotten, false)
       if (kept === null) continue
-      markRangeDeleted(editor, kept.id, kept.from, endOf(kept), true)
-      openWriterLog(editor, by)
-      editor.deletes = addDeletion(editor.deletes, kept)
+      applyDeletion(editor, kept, true)
+      updateDeletes(editor, by, addDeletion, kept)
     }
     return true
   })
 }
 
-function endOf({ from, length }: Deletion): number {
-  return from + length - 1
+function applyDeletion<C extends Content>(editor: Editor<C>, { id, from, length }: Deletion, keeps: boolean): void {
+  markRangeDeleted(editor, id, from, from + length - 1, keeps)
 }
 
 function joinPending<C extends Content>(
@@ -292,7 +291,7 @@ function joinPending<C extends Content>(
     const seen = settledDots(seenByB, b)
     const own = itemsOf(editor.pending.pieces)
     const left = own.flatMap(piece => unseenPieces(piece, seen))
-    if (!sameItems(left, own, Object.is)) withPending(editor, { byParent: null, pieces: left })
+    if (!sameItems(left, own)) withPending(editor, { byParent: null, pieces: left })
   }
   const known = editor.pending.dropped
   const absent = removes(seenByA, editor) ? joinContexts(seenByA, known) : known
@@ -342,7 +341,7 @@ function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>
   const reached = seen.reduce<CausalContext>(joinContexts, all)
   const known = contextsDisjoint(reached, gone ?? lost) ? reached : subtractContexts(reached, dotsOfPieces(pieces))
   const next = {
-    gone: gone === null ? null : subtractContexts(gone, known),
+    gone: gone && subtractContexts(gone, known),
     lost: subtractContexts(lost, known),
     dropped: subtractContexts(subtractContexts(dropped, seenByA), seenByB),
   }
@@ -350,7 +349,7 @@ function forgetDropped<C extends Content>(editor: Editor<C>, b: SequenceState<C>
   const isOld =
     pieces === old.pieces &&
     patches === old.patches &&
-    (next.gone === null || old.gone === null ? next.gone === old.gone : sameContexts(next.gone, old.gone)) &&
+    (next.gone && old.gone ? sameContexts(next.gone, old.gone) : next.gone === old.gone) &&
     sameContexts(next.lost, old.lost) &&
     sameContexts(next.dropped, old.dropped)
   if (isOld) editor.pending = old

@@ -53,8 +53,7 @@ function middle(
   for (let d = 0; d <= most; d++) {
     trace.push(reach.slice())
     for (let k = -d; k <= d; k += 2) {
-      const down = k === -d || (k !== d && at(reach, k - 1) < at(reach, k + 1))
-      let x = down ? at(reach, k + 1) : at(reach, k - 1) + 1
+      let x = isInsertion(reach, k, d) ? at(reach, k + 1) : at(reach, k - 1) + 1
       while (x < n && x - k < m && isSame(x, x - k)) x++
       reach[(k + size) % size] = x
       if (x >= n && x - k >= m) return script(trace, n, m, d, shift)
@@ -63,33 +62,32 @@ function middle(
   return undefined
 }
 
+/** Returns true if the best path to diagonal `k` with `d` edits ends with an insertion. */
+function isInsertion(reach: Int32Array, k: number, d: number): boolean {
+  return k === -d || (k !== d && at(reach, k - 1) < at(reach, k + 1))
+}
+
 function at(reach: Int32Array, k: number): number {
   return reach[(k + reach.length) % reach.length] as number
 }
 
 /** Backtracks from the end, and merges adjacent edits. */
 function script(trace: readonly Int32Array[], n: number, m: number, edits: number, shift: number): Replacement[] {
-  const out: { at: number; removed: number; from: number; to: number }[] = []
+  const out: Replacement[] = []
   let x = n
   let y = m
   for (let d = edits; d > 0; d--) {
     const reach = trace[d] as Int32Array
     const k = x - y
-    const down = k === -d || (k !== d && at(reach, k - 1) < at(reach, k + 1))
-    const beforeX = at(reach, down ? k + 1 : k - 1)
-    const beforeY = beforeX - (down ? k + 1 : k - 1)
-    const first = out[0]
-    const endX = down ? beforeX : beforeX + 1
-    const endY = down ? beforeY + 1 : beforeY
-    if (first !== undefined && first.at === shift + endX && first.from === shift + endY) {
-      first.at = shift + beforeX
-      first.removed += down ? 0 : 1
-      first.from = shift + beforeY
-    } else {
-      out.unshift({ at: shift + beforeX, removed: down ? 0 : 1, from: shift + beforeY, to: shift + endY })
-    }
-    x = beforeX
-    y = beforeY
+    const removed = isInsertion(reach, k, d) ? 0 : 1
+    const previous = removed ? k - 1 : k + 1
+    x = at(reach, previous)
+    y = x - previous
+    const step = { at: shift + x, removed, from: shift + y, to: shift + y + 1 - removed }
+    const next = out[0]
+    if (next?.at === step.at + removed && next.from === step.to)
+      out[0] = { ...step, removed: removed + next.removed, to: next.to }
+    else out.unshift(step)
   }
   return out
 }

@@ -2,24 +2,20 @@
  * Out-of-order delivery: buffers insertions ("pieces") until their parent arrives, and deletions until their target.
  */
 
-import { contextsDisjoint, emptyContext, type Runs, rangeContext, subtractContexts } from '../../clocks/causal-context'
+import { contextsDisjoint, emptyContext, rangeContext, subtractContexts } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { itemsOf, replaceItems, type Selector } from '../../core/collections/sorted'
 import type { ElementRules } from './content'
-import { type Editor, flush } from './editor'
+import type { Elements } from './dots'
+import { eachRangeWithin } from './dots'
+import { type Editor, flush, withPending } from './editor'
 import { partOfPiece, placePiece } from './integrate'
 import { right } from './run'
 import { appended, type Content, concatenated, spanLengthMax } from './span'
 import { isEmptyTree } from './span-tree'
-import { goneOf, makePending, makePiece, type Pending, type Piece, type SequenceState } from './state'
-import { type Elements, markAllDeleted, markRangeDeleted, within } from './tombstones'
-
-/** Replaces some of the editor's pending parts. */
-export function withPending<C extends Content>(editor: Editor<C>, parts: Partial<Pending<C>>): void {
-  const { byParent, pieces, gone, lost, dropped, patches } = { ...editor.pending, ...parts }
-  editor.pending = makePending(byParent, pieces, gone, lost, dropped, patches)
-}
+import { goneOf, makePending, type Pending, type Piece, resizedPiece, type SequenceState } from './state'
+import { markAllDeleted, markRangeDeleted } from './tombstones'
 
 /**
  * Returns true if pieces or deletions wait for elements. A forged one may wait for dots of the local writer, so a local
@@ -53,8 +49,8 @@ export function applyPending<C extends Content>(
     const dots = rangeContext(id, from, to)
     if (!contextsDisjoint(dots, gone)) {
       withPending(editor, { gone: subtractContexts(gone, dots), lost: subtractContexts(lost, dots) })
-      eachRange(within(gone, id, from, to), (low, high) => markRangeDeleted(editor, id, low, high, true))
-      eachRange(within(lost, id, from, to), (low, high) => markRangeDeleted(editor, id, low, high, false))
+      eachRangeWithin(gone, id, from, to, (low, high) => markRangeDeleted(editor, id, low, high, true))
+      eachRangeWithin(lost, id, from, to, (low, high) => markRangeDeleted(editor, id, low, high, false))
     }
   }
   if (patches.length > 0) rules?.placePatches(editor, id, from, to)
@@ -121,7 +117,7 @@ function joinPieces<C extends Content>(pieces: readonly Piece<C>[], most: number
   for (let at = 0; at < pieces.length; ) {
     const start = at++
     const first = pieces[start] as Piece<C>
-    let { id, counter, length, content } = first
+    let { length, content } = first
     for (let next = pieces[at]; next && continuesPiece(pieces[at - 1] as Piece<C>, next); next = pieces[++at]) {
       if (typeof content === 'string') content = appended(content, next.content as C)
       else if (content !== null && length + next.length > most) break
@@ -129,11 +125,7 @@ function joinPieces<C extends Content>(pieces: readonly Piece<C>[], most: number
     }
     if (Array.isArray(content) && at > start + 1)
       content = concatenated(pieces.slice(start, at).map(part => part.content as C))
-    joined.push(
-      at === start + 1
-        ? first
-        : makePiece(id, counter, length, first.parentId, first.parentCounter, first.side, content),
-    )
+    joined.push(at === start + 1 ? first : resizedPiece(first, length, content))
   }
   return joined
 }
@@ -177,9 +169,4 @@ export function placePending<C extends Content>(
       queue.push(piece)
     }
   }
-}
-
-/** Calls `each` with the inclusive ends of every range. */
-export function eachRange(runs: Runs, each: (from: number, to: number) => void): void {
-  for (let i = 0; i < runs.length; i += 2) each(runs[i] as number, runs[i + 1] as number)
 }

@@ -31,6 +31,7 @@ import {
   makePiece,
   makeState,
   noPending,
+  noPendingPlaced,
   noWriterLog,
   type Piece,
   pendingPieces,
@@ -46,7 +47,7 @@ export function readSequence<C extends Content>(reader: Reader, kind: ContentKin
     const rest = readParts(reader, flags % parts.revivals, kind)
     return flags < parts.revivals ? rest : readRevivals(reader, rest, kind)
   })
-  noteGone(state, (id, from, to) => reader.gone(id, from, to))
+  noteGone(state, reader)
   return state
 }
 
@@ -74,15 +75,7 @@ function readParts<C extends Content>(reader: Reader, flags: number, kind: Conte
   if ((flags & ~(parts.deletions | parts.pieces)) === 0 && pieces.every(({ parentCounter }) => parentCounter > 0))
     return makeState(emptyTree<C>(), writerLogs, pieces.length === 0 ? noPending<C>() : pendingPieces(pieces), floor)
   const pending = makePending<C>(null, pieces, null, lost, dropped, patches)
-  const start =
-    tree === null
-      ? emptyState<C>()
-      : makeState(
-          tree.root,
-          tree.writerLogs,
-          makePending<C>(null, [], emptyReplicaMap(), emptyReplicaMap(), emptyReplicaMap(), []),
-          floor,
-        )
+  const start = tree === null ? emptyState<C>() : makeState(tree.root, tree.writerLogs, noPendingPlaced<C>(), floor)
   const editor = edit<C>(start, null)
   editor.floor = floor
   joinParts(

@@ -4,9 +4,13 @@
  * The ranges come first, each with its revocations unless they repeat those of the previous range. All content follows
  * in one piece.
  */
+
 import { compareDots, counterMax, type Dot } from '../../clocks/dot'
 import type { Reader, Writer } from '../../codec/format'
+import { sameItems } from './arrays'
 import type { ContentKind } from './content'
+import { writeTuples } from './content'
+import { dotsOfPieces } from './dots'
 import {
   holderOf,
   joinRevivals,
@@ -14,30 +18,22 @@ import {
   type Revival,
   type Revivals,
   type Revocation,
-  sameItems,
   sameRevivals,
   sameRevocation,
 } from './revival'
 import { decide, revive, withoutRevivedContent } from './revive'
 import type { Content } from './span'
-import { makeState, type SequenceState } from './state'
-import { dotsOfPieces } from './tombstones'
+import { type SequenceState, stateWith } from './state'
 
 const flags = { lost: 1, repeats: 2 } as const
 
 /** Writes at least one revival. */
 export function writeRevivals<C extends Content>(writer: Writer, revivals: Revivals<C>, kind: ContentKind<C>): void {
-  // Avoids `writer.list`, which the check for removal-only changes interprets as new elements.
-  const rows = <Row extends Dot>(all: readonly Row[], write: (row: Row, i: number) => void): void => {
-    writer.beginList(all.length)
-    all.forEach((row, i) =>
-      writer.tuple(() => {
-        writer.id(row.id)
-        write(row, i)
-      }),
-    )
-    writer.end()
-  }
+  const rows = <Row extends Dot>(all: readonly Row[], write: (row: Row, i: number) => void): void =>
+    writeTuples(writer, all, (row, i) => {
+      writer.id(row.id)
+      write(row, i)
+    })
   rows(revivals, ({ id, counter, length, revocations, isLost }, i) => {
     const before = revivals[i - 1]
     const repeats = sameItems(revocations, before?.revocations ?? [], sameRevocation)
@@ -96,11 +92,10 @@ export function readRevivals<C extends Content>(
       ? { ...range, content: holderOf(range) ? take(range.length) : null }
       : { ...range, revocations: range.revocations.map(each => (each.isEnded ? each : { ...each, child: take(1) })) },
   )
-  const { root, writerLogs, pending, floor } = state
-  const written = makeState(root, writerLogs, pending, floor, revivals)
+  const written = stateWith(state, revivals)
   const isSettled =
     revivals.length > 0 &&
-    sameRevivals(joinRevivals([], revivals, floor), revivals) &&
+    sameRevivals(joinRevivals([], revivals, state.floor), revivals) &&
     withoutRevivedContent(written) === written &&
     revive(written, revivals, dotsOfPieces(revivals.filter(revival => !holderOf(revival)))) === written
   if (!isSettled) reader.refuse('revivals in their shortest form', revivals.length, 'non-canonical')

@@ -12,6 +12,7 @@ import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
 import { countLeading, spliced } from '../../core/collections/search'
+import { sameItems } from './arrays'
 import { type Content, concatenated } from './span'
 
 /** The record of one undo for an element. Its dot is the dot of the undo. */
@@ -229,11 +230,6 @@ function saysSame<C>(a: Revival<C>, b: Revival<C>): boolean {
 export function sameRevocation<C>(a: Revocation<C>, b: Revocation<C>): boolean {
   const isSame = compareDots(a, b) === 0 && a.by === b.by && a.first === b.first && a.last === b.last
   return isSame && a.isEnded === b.isEnded && sameItems(a.awaited, b.awaited, (x, y) => compareDots(x, y) === 0)
-}
-
-/** Compares two arrays item by item. */
-export function sameItems<Item>(a: readonly Item[], b: readonly Item[], same: (a: Item, b: Item) => boolean): boolean {
-  return a.length === b.length && a.every((item, i) => item === b[i] || same(item, b[i] as Item))
 }
 
 /** Finds a revocation by its dot. */

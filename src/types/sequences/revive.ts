@@ -4,13 +4,14 @@
  * All other code treats a deletion as final. Afterwards, the restored elements that it touched are reevaluated here. An
  * element is visible if it has an open revocation, and all its deletions are revoked.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
   collectDot,
   contextOfDots,
   eachDotRange,
-  hasSeen,
+  joinContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
@@ -18,8 +19,8 @@ import { getOf } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
 import { partOfDeletion } from './delete-log'
 import { eachDeletionNear } from './deletion-search'
+import { collectSpan, dotsOfPieces, eachRangeWithin, hasDot } from './dots'
 import { type Editor, edit, finish, replacePart } from './editor'
-import { eachRange } from './pending'
 import {
   awaitedBy,
   contentOf,
@@ -34,11 +35,11 @@ import {
   type Revivals,
   revokesForgotten,
 } from './revival'
-import { type Content, partOf, type Span, spanLengthMax } from './span'
-import { spanAt } from './span-tree'
-import { emptyState, type SequenceState, settledState } from './state'
-import { collectSpan, dotsOfPieces, eachPart, within } from './tombstones'
-import { adopter, walkPair } from './walk'
+import { type Content, type Span, spanLengthMax } from './span'
+import { partAtPath, spanAt } from './span-tree'
+import { emptyState, type SequenceState, stateWith } from './state'
+import { eachPart } from './tombstones'
+import { walkPair } from './walk'
 
 /**
  * Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they
@@ -56,7 +57,7 @@ export function eachStanding<C extends Content>(
     if (deletion === null) return
     const { id, from: first, length, counter } = deletion
     const dot = { id: by, counter }
-    eachRange(within(elements, id, first, first + length - 1), (low, high) =>
+    eachRangeWithin(elements, id, first, first + length - 1, (low, high) =>
       eachStretchOf(revivals, id, low, high, (revival, from, to) => {
         if (revival === undefined || !isRevoked(revival, dot)) visit(dot, id, from, to, revival)
       }),
@@ -64,15 +65,16 @@ export function eachStanding<C extends Content>(
   })
 }
 
-/** Returns the subset of `elements` with a logged deletion that is not revoked. Ignores dots above `limit`. */
+/** Returns the subset of `elements` with a logged deletion that is not revoked, not above `limit`, and passes `test`. */
 export function stillDeleted<C extends Content>(
   state: SequenceState<C>,
   elements: CausalContext,
   limit?: VersionVector,
+  test?: (deletion: Dot, revival: Revival<C> | undefined) => boolean,
 ): CausalContext {
   let deleted: CollectedDots
-  const add = (_: Dot, id: Dot['id'], from: number, to: number): void => {
-    deleted = collectDot(deleted, id, from, to)
+  const add = (deletion: Dot, id: Dot['id'], from: number, to: number, revival?: Revival<C>): void => {
+    if (!test || test(deletion, revival)) deleted = collectDot(deleted, id, from, to)
   }
   eachStanding(state, elements, add, limit)
   return contextOfDots(deleted)
@@ -102,8 +104,7 @@ export function decide<C extends Content>(
   revivals: Revivals<C>,
   touched: CausalContext,
 ): SequenceState<C> {
-  const { root, writerLogs, pending, floor } = start
-  const state = revivals === start.revivals ? start : settledState(root, writerLogs, pending, floor, revivals)
+  const state = revivals === start.revivals ? start : stateWith(start, revivals)
   let open: CollectedDots
   eachRevival(revivals, touched, (revival, from, to) => {
     if (!revival.isLost && contentOf(revival) !== null && awaitedBy(revival).length === 0)
@@ -135,7 +136,7 @@ function put<C extends Content>(
       const isSame = span.isLive === isLive && (span.content === null) === isBare
       if (isSame && !(isChild && span.content?.[path.within] !== content?.[0])) return
       const at = counter - revival.counter
-      const held = content?.slice(at, at + length) ?? partOf(span, path.within, path.within + length).content
+      const held = content?.slice(at, at + length) ?? partAtPath(path, length).content
       replacePart(path, path.within, length, isLive, isBare ? null : (held as C))
     })
 }
@@ -155,7 +156,7 @@ export function differingElements<C extends Content>(a: SequenceState<C>, b: Seq
   const add = (span: Span<C>, from: number, to: number): void => {
     found = collectSpan(found, span, from, to)
   }
-  walkPair(a, b, adopter(a.writerLogs), {
+  walkPair(a, b, {
     onlyA: add,
     onlyB: add,
     both(x, from, y, yFrom, length) {
@@ -178,21 +179,14 @@ export function reviveAboveFloor<C extends Content>(
   others: Revivals<C> = [],
 ): SequenceState<C> {
   const { revivals } = state
-  const hidden: Pick<Revival<C>, 'id' | 'counter' | 'length'>[] = [
-    ...others,
-    ...revivals.filter(({ isLost }) => isLost),
-  ]
-  eachStanding(
-    state,
-    dotsOfPieces(revivals),
-    (deletion, id, from, to, revival) => {
-      if (!awaitedBy(revival as Revival<C>).some(dot => dot.id === deletion.id))
-        hidden.push({ id, counter: from, length: to - from + 1 })
-    },
-    next.floor,
+  const hidden = joinContexts(
+    dotsOfPieces([...others, ...revivals.filter(({ isLost }) => isLost)]),
+    stillDeleted(state, dotsOfPieces(revivals), next.floor, (deletion, revival) =>
+      awaitedBy(revival as Revival<C>).every(dot => dot.id !== deletion.id),
+    ),
   )
   const endings: Revival<C>[] = []
-  eachRevival(revivals, dotsOfPieces(hidden), (revival, from, to) => endings.push(ending(revival, from, to)))
+  eachRevival(revivals, hidden, (revival, from, to) => endings.push(ending(revival, from, to)))
   return withRevivals(next, joinRevivals(revivals, endings, next.floor))
 }
 
@@ -213,7 +207,7 @@ export function clearedRevivals<C extends Content>(state: SequenceState<C>): Rev
 /** The revivals of a replica that has seen just these dots. */
 export function revivalsAt<C extends Content>({ revivals, floor }: SequenceState<C>, seen: CausalContext): Revivals<C> {
   return revivals.flatMap(revival => {
-    const revocations = revival.revocations.filter(({ id, counter }) => hasSeen(seen, id, counter))
+    const revocations = revival.revocations.filter(dot => hasDot(seen, dot))
     const isLost = revival.isLost || revokesForgotten(revival.revocations, floor)
     return isLost || revocations.length > 0 ? [{ ...revival, revocations, isLost }] : []
   })

@@ -1,8 +1,10 @@
 /** Creates the revocations with which an undo cancels deletions. See `revival.ts`. */
+
 import { type CausalContext, eachDotRange } from '../../clocks/causal-context'
 import { compareDots, type Dot, dotText } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import type { Scope } from '../contract'
+import { dotIn } from './dots'
 import { edit } from './editor'
 import {
   awaitedBy,
@@ -18,7 +20,7 @@ import {
 } from './revival'
 import { eachStanding, revivalDelta } from './revive'
 import { type Content, partOf, type Span } from './span'
-import { spanAt } from './span-tree'
+import { partAtPath, spanAt } from './span-tree'
 import type { SequenceState } from './state'
 import { eachPart } from './tombstones'
 import type { ChildUndo } from './undo-copies'
@@ -48,8 +50,7 @@ export function revoke<C extends Content>(
   const copies: (readonly [Dot, unknown])[] = []
   let counter = 0
   eachTombstone(before, state, elements, (old, isBare, known) => {
-    const { id, start } = old.run
-    const first = start + old.offset
+    const { id, counter: first } = dotIn(old, 0)
     counter ||= scope.take()
     for (let from = first; from < first + old.length; ) {
       const [standing, end] = obstaclesAt(id, from)
@@ -88,10 +89,9 @@ function eachTombstone<C extends Content>(
       eachPart(now, id, from, to, (count, counter) => {
         const { isLive, content } = spanAt(now.path)
         if (isLive) return
-        eachPart(then, id, counter, counter + count - 1, length => {
-          const { within } = then.path
-          visit(partOf(spanAt(then.path), within, within + length), content === null, known)
-        })
+        eachPart(then, id, counter, counter + count - 1, length =>
+          visit(partAtPath(then.path, length), content === null, known),
+        )
       }),
     ),
   )

@@ -1,18 +1,18 @@
 /** The CRDT operations that texts and all lists share. */
-import { type CollectedDots, contextOfDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
-import { countReplicas, emptyReplicaMap } from '../../clocks/replica-map'
+
+import { joinContexts, subtractContexts } from '../../clocks/causal-context'
 import type { Crdt } from '../contract'
 import { compactSequence } from './compact'
 import type { ContentKind, ElementRules } from './content'
+import { dotsOfPieces, dotsOfSpans } from './dots'
 import { remembersAll, sequenceAt, sequenceWithoutHistory } from './history'
 import { joinSequences } from './join'
 import { readSequence } from './read'
-import { clearedRevivals, revivalDelta, withRevivals } from './revive'
+import { clearedRevivals, withRevivals } from './revive'
 import { sequenceSince } from './since'
-import type { Content } from './span'
-import { eachSpan, emptyTree } from './span-tree'
-import { emptyState, goneOf, makePending, makeState, type SequenceState } from './state'
-import { collectSpan, dotsOfPieces } from './tombstones'
+import type { Content, Span } from './span'
+import { eachLiveSpan } from './span-tree'
+import { emptyState, goneOf, patchDelta, type SequenceState } from './state'
 import { writeSequence } from './write'
 
 export type SequenceParts<C extends Content> = Omit<
@@ -39,16 +39,9 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
 
 /** Returns the delta that deletes all visible and pending elements. These deletions take no dots. */
 function clearSequence<C extends Content>(state: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
-  let live: CollectedDots
-  eachSpan(state.root, span => {
-    if (span.isLive) live = collectSpan(live, span, 0, span.length)
-  })
-  const shown = subtractContexts(joinContexts(contextOfDots(live), dotsOfPieces(state.pending.pieces)), goneOf(state))
+  const live: Span<C>[] = []
+  eachLiveSpan(state.root, span => live.push(span))
+  const shown = subtractContexts(joinContexts(dotsOfSpans(live), dotsOfPieces(state.pending.pieces)), goneOf(state))
   const patches = rules?.clearPatches(state.pending.patches, shown) ?? []
-  const endings = clearedRevivals(state)
-  if (countReplicas(shown) === 0 && patches.length === 0) return revivalDelta(endings)
-  const nothing = emptyReplicaMap<never>()
-  const gone = patches.length === 0 ? null : shown
-  const pending = makePending<C>(null, [], gone, shown, nothing, patches)
-  return withRevivals(makeState<C>(emptyTree(), nothing, pending, nothing), endings)
+  return withRevivals(patchDelta<C>(patches, shown), clearedRevivals(state))
 }

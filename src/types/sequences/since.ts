@@ -12,7 +12,6 @@ import {
   contextOfDots,
   eachDotRange,
   emptyContext,
-  hasSeen,
   joinContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
@@ -24,10 +23,11 @@ import type { Gap } from '../contract'
 import { deletedUpTo } from './compact'
 import type { ElementRules } from './content'
 import { deleteLogWithin } from './delete-log'
+import { collectSpan, dotIn, dotsOfPieces, hasDot, splitBy } from './dots'
 import { unseenParts } from './drop'
 import { partOfPiece } from './integrate'
 import { settled } from './join'
-import { eachRange, overlapping } from './pending'
+import { overlapping } from './pending'
 import {
   eachStretchOf,
   lastOf,
@@ -51,8 +51,8 @@ import {
   type WriterLog,
   writerLogOf,
 } from './state'
-import { collectSpan, dotsOfPieces, visitPlaced, within } from './tombstones'
-import { adopter, walkPair } from './walk'
+import { visitPlaced } from './tombstones'
+import { walkPair } from './walk'
 
 /** Returns the part of `newer` that `older` lacks. O(d log n) for d differences, if they share structure. */
 export function sequenceSince<C extends Content>(
@@ -81,25 +81,24 @@ export function sequenceSince<C extends Content>(
     bare = collectSpan(bare, span, from, to)
   }
   /** Adds the claimed elements in a part of a span to the delta. */
-  const tell = (span: Span<C>, from: number, to: number): void => {
-    const first = span.run.start + span.offset
-    eachRange(within(claimed, span.run.id, first + from, first + to - 1), (low, high) => {
-      pieces.push(pieceOf(partOf(span, low - first, high - first + 1), rules?.blank(high - low + 1)))
-      if (!span.isLive && span.content === null) lose(span, low - first, high - first + 1)
+  const addClaimed = (span: Span<C>, from: number, to: number): void => {
+    splitBy(claimed, dotIn(span, from), to - from, (low, high, isClaimed) => {
+      if (!isClaimed) return
+      pieces.push(pieceOf(partOf(span, from + low, from + high), rules?.blank(high - low)))
+      if (span.content === null) lose(span, from + low, from + high)
     })
   }
   const children = rules?.patchesSince(newer, older, gap)
-  if (selects) visitPlaced(newer, claimed, tell)
+  if (selects) visitPlaced(newer, claimed, addClaimed)
   else
     walkPair(
       newer,
       older,
-      adopter(newer.writerLogs),
       {
         onlyA(span, from, to) {
-          tell(span, from, to)
+          addClaimed(span, from, to)
           // The reader may have these elements pending, and would show them once their parent arrives.
-          if (!span.isLive && span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
+          if (span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
           children?.placed(span, from, null, 0, to - from)
         },
         onlyB(span, from, to) {
@@ -107,8 +106,8 @@ export function sequenceSince<C extends Content>(
           children?.unplaced(span, from, to)
         },
         both(a, from, b, bFrom, length) {
-          if (resend) tell(a, from, from + length)
-          if (!a.isLive && a.content === null && (b.isLive || b.content !== null)) {
+          if (resend) addClaimed(a, from, from + length)
+          if (a.content === null && b.content !== null) {
             // A higher floor drops content by itself, but only for deletions that the reader has logged.
             for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
           }
@@ -168,11 +167,10 @@ function revivalsSince<C extends Content>(
       const revocations = revival.revocations.flatMap(ours => {
         const theirs = revocationIn(known, ours)
         // A reader that has ended or replaced a revocation ignores edits of its child.
-        const isOver = theirs?.isEnded ?? hasSeen(gap.seenByOlder, ours.id, ours.counter)
-        const delta = ours.child && !isOver ? rules?.since(ours.child, 0, theirs?.child ?? null, 0, gap) : undefined
-        const isNews =
-          !theirs || hasSeen(gap.claimed, ours.id, ours.counter) || (ours.isEnded && (repeats || !theirs.isEnded))
-        const child = ours.child && rules?.holding(delta === undefined ? rules.nothing : delta)
+        const isOver = theirs?.isEnded ?? hasDot(gap.seenByOlder, ours)
+        const delta = ours.child && !isOver ? rules?.since(ours.child, theirs?.child, gap) : undefined
+        const isNews = !theirs || hasDot(gap.claimed, ours) || (ours.isEnded && (repeats || !theirs.isEnded))
+        const child = ours.child && (delta ?? rules?.blank(1))
         return isNews || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
       })
       if (revocations.length > 0 || (revival.isLost && (gap.resend || !known?.isLost)))
@@ -192,7 +190,7 @@ function unknownTo<C extends Content>(
   const seen = subtractContexts(seenByOlder, dotsOfPieces(older.pending.pieces))
   let held: CollectedDots
   const unplaced = visitPlaced(older, removed, (span, from, to) => {
-    if (!isBare || span.isLive || span.content !== null) held = collectSpan(held, span, from, to)
+    if (!isBare || span.content !== null) held = collectSpan(held, span, from, to)
   })
   return joinContexts(contextOfDots(held), subtractContexts(unplaced, seen))
 }

@@ -9,8 +9,10 @@
 
 import type { Dot } from '../../clocks/dot'
 import { sharedBy } from '../../core/base/memo'
+import { dotIn } from './dots'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
+import { partOf } from './span'
 
 /** A leaf (height 0, with spans) or an inner node (with child nodes). */
 export interface Node<C> {
@@ -258,21 +260,6 @@ export function stepBack<C>(path: Path<C>, isInside: boolean): boolean {
   return true
 }
 
-/** Points a path at the first span. */
-export function seekStart<C>(path: Path<C>): void {
-  let node = path.root
-  let level = 0
-  for (; node.height > 0; level++) {
-    path.nodes[level] = node
-    path.at[level] = 0
-    node = node.kids[0] as Node<C>
-  }
-  path.nodes[level] = node
-  path.at[level] = 0
-  path.depth = level
-  path.within = 0
-}
-
 /**
  * Points a path at the last span that begins before element `offset` of `run`, or, with `bound` 1, at the element or
  * before it. False when none does; the path is then at the start. O(log n · log depth).
@@ -333,13 +320,48 @@ export function indexAtPath<C>(path: Path<C>): number {
 
 /** Returns the dot of the element that a path points at. */
 export function dotAtPath<C>(path: Path<C>): Dot {
-  const { run, offset } = spanAt(path)
-  return { id: run.id, counter: run.start + offset + path.within }
+  return dotIn(spanAt(path), path.within)
+}
+
+/** Returns the content of the visible element that a path points at. */
+export function itemAtPath<C extends Content>(path: Path<C>): unknown {
+  return (spanAt(path).content as C)[path.within]
+}
+
+/** Returns the path to the visible element at an index. O(log n). */
+export function pathAt<C>(root: Node<C>, index: number): Path<C> {
+  const path = pathIn(root, null)
+  seekIndex(path, index)
+  return path
 }
 
 /** Returns the dot of the visible element at an index. O(log n). */
 export function dotAtIndex<C>({ root }: { readonly root: Node<C> }, index: number): Dot {
-  const path = pathIn(root, null)
-  seekIndex(path, index)
-  return dotAtPath(path)
+  return dotAtPath(pathAt(root, index))
+}
+
+/** Visits the visible spans in order. Skips subtrees of tombstones, so a short list with a long history is cheap. */
+export function eachLiveSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void {
+  for (const child of node.kids) if (child.visible > 0) eachLiveSpan(child, visit)
+  for (const span of node.spans) if (span.isLive) visit(span)
+}
+
+/** Maps the visible elements in order. Undefined results are left out. */
+export function mapVisible<C extends Content, Result>(
+  root: Node<C>,
+  map: (dot: Dot, item: unknown) => Result | undefined,
+): Result[] {
+  const results: Result[] = []
+  eachLiveSpan(root, span => {
+    for (let i = 0; i < span.length; i++) {
+      const result = map(dotIn(span, i), (span.content as C)[i])
+      if (result !== undefined) results.push(result)
+    }
+  })
+  return results
+}
+
+/** Returns `length` elements of the path's span, starting at the element that it points at. */
+export function partAtPath<C extends Content>(path: Path<C>, length: number): Span<C> {
+  return partOf(spanAt(path), path.within, path.within + length)
 }

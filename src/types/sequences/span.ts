@@ -80,3 +80,8 @@ export function appendSpan<C extends Content>(spans: Span<C>[], span: Span<C>): 
   if (last !== undefined && continues(last, span)) spans[spans.length - 1] = joined(last, span)
   else spans.push(span)
 }
+
+/** Returns a span of the same elements with other content. */
+export function withContent<C>({ run, offset, length }: Span<C>, content: C | null, isLive = true): Span<C> {
+  return new SpanRecord(run, offset, length, isLive, content)
+}

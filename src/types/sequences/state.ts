@@ -9,11 +9,11 @@
 import {
   type CausalContext,
   type CollectedDots,
-  collectDot,
   contextOfDots,
   joinContexts,
   type Runs,
 } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import {
   countReplicas,
@@ -27,12 +27,21 @@ import type { VersionVector } from '../../clocks/version-vector'
 import { sharedBy } from '../../core/base/memo'
 import { withShapeKept } from '../../core/base/prototype'
 import type { Sorted } from '../../core/collections/sorted'
-import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, emptyDeleteLog, lastDot } from './delete-log'
+import {
+  collectDeleted,
+  type DeleteLog,
+  type Deletion,
+  deleteLogOf,
+  deletionsOf,
+  emptyDeleteLog,
+  lastDot,
+} from './delete-log'
 import type { Revivals } from './revival'
 import { makeRun, type Run, right, rootRun, type Side } from './run'
-import { addRun, countRuns, emptyRunIndex, type RunIndex } from './run-index'
+import { addRun, countRuns, emptyRunIndex, findRun, type RunIndex } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
-import { emptyTree, type Node, treeOf } from './span-tree'
+import type { Path } from './span-tree'
+import { emptyTree, type Node, pathIn, seekElement, spanAt, treeOf } from './span-tree'
 
 /** The log of one writer: its placed runs and its deletions. */
 export interface WriterLog {
@@ -181,6 +190,16 @@ export function pieceOf<C extends Content>(span: Span<C>, content: C | null = sp
   return makePiece(run.id, run.start, length, parent.id, parentCounter, run.side, content)
 }
 
+/** Returns a piece with the same first dot and parent, but other content. */
+export function resizedPiece<C>(piece: Piece<unknown>, length: number, content: C | null): Piece<C> {
+  return new PieceRecord(piece.id, piece.counter, length, piece.parentId, piece.parentCounter, piece.side, content)
+}
+
+/** Returns the dot of a piece's parent. The root has the counter 0. */
+export function parentDot(piece: Piece<unknown>): Dot {
+  return { id: piece.parentId, counter: piece.parentCounter }
+}
+
 const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
 const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
@@ -224,6 +243,28 @@ export function settledState<C extends Content>(
   return isEmpty && revivals.length === 0 ? bottom : makeState(root, writerLogs, pending, floor, revivals)
 }
 
+/** Replaces the revivals and the pending parts of a state, without applying them to its tree. */
+export function stateWith<C extends Content>(
+  state: SequenceState<C>,
+  revivals: Revivals<C>,
+  pending: Pending<C> = state.pending,
+): SequenceState<C> {
+  return settledState(state.root, state.writerLogs, pending, state.floor, revivals)
+}
+
+/** Returns the path to an element, which may be a tombstone; undefined if it is not in the tree. O(log n). */
+export function pathTo<C extends Content>(state: SequenceState<C>, { id, counter }: Dot): Path<C> | undefined {
+  const run = findRun(writerLogOf(state, id).runs, counter)
+  const path = pathIn(state.root, null)
+  return run && seekElement(path, run, counter - run.start) ? path : undefined
+}
+
+/** Like `pathTo`, but also returns undefined for a tombstone. */
+export function visiblePathTo<C extends Content>(state: SequenceState<C>, dot: Dot): Path<C> | undefined {
+  const path = pathTo(state, dot)
+  return path && spanAt(path).isLive ? path : undefined
+}
+
 /** Returns true if sizes alone prove that `b` differs from `a`. False proves nothing. */
 export function isPlainlyOther<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): boolean {
   if (a.root.visible !== b.root.visible) return true
@@ -240,7 +281,7 @@ export function goneOf<C extends Content>({
   if (pending.gone !== null) return pending.gone
   let gone: CollectedDots
   eachReplica(writerLogs, ({ deletes }) => {
-    for (const { id, from, length } of deletionsOf(deletes)) gone = collectDot(gone, id, from, from + length - 1)
+    gone = collectDeleted(deletionsOf(deletes), gone)
   })
   return joinContexts(pending.lost, contextOfDots(gone))
 }
@@ -274,4 +315,14 @@ function spansOf<C extends Content>(run: Run, content: C): Span<C>[] {
 export function deleteDelta<C extends Content>(by: ReplicaId, deletions: readonly Deletion[]): SequenceState<C> {
   const writerLog: WriterLog = { runs: emptyWriterLog.runs, deletes: deleteLogOf(deletions) }
   return makeState<C>(emptyTree(), { ids: [by], values: [writerLog] }, noPending(), nothing)
+}
+
+/** The delta that edits children, and deletes the `lost` elements without dots. */
+export function patchDelta<C extends Content>(
+  patches: readonly Patch[],
+  lost: CausalContext = nothing,
+): SequenceState<C> {
+  if (patches.length + countReplicas(lost) === 0) return bottom
+  const pending = makePending<C>(null, [], patches.length === 0 ? null : lost, lost, nothing, patches)
+  return makeState<C>(emptyTree(), nothing, pending, nothing)
 }

@@ -8,19 +8,15 @@ import {
   contextOfDots,
   eachDotRange,
   emptyContext,
-  type Runs,
-  runReaching,
 } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { getOf } from '../../clocks/replica-map'
 import { countLeading, spliced } from '../../core/collections/search'
-import { itemsOf, type Sorted } from '../../core/collections/sorted'
-import { type Editor, edit, markDeleted, replacePart, runsOf } from './editor'
+import { type Editor, edit, logIn, markDeleted, replacePart } from './editor'
 import { findRun, nextStart } from './run-index'
 import type { Content, Span } from './span'
 import { isEmptyTree, seekElement, spanAt } from './span-tree'
-import { makePending, type Patch, type Piece, type SequenceState } from './state'
+import { makePending, type Patch, type SequenceState } from './state'
 
 /** Deletes the elements `from … to` of a writer. With `keeps`, the tombstones keep their content for time travel. */
 export function markRangeDeleted<C extends Content>(
@@ -59,7 +55,7 @@ export function eachPart<C extends Content>(
 ): void {
   const { path } = editor
   for (let counter = from; counter <= to; ) {
-    const runs = runsOf(editor, id)
+    const runs = logIn(editor, id).runs
     const run = findRun(runs, counter)
     if (run === undefined || !seekElement(path, run, counter - run.start)) {
       const next = Math.min(to + 1, nextStart(runs, counter))
@@ -99,31 +95,6 @@ export function patchesWithin(
   return [patches.slice(start, end), start === end ? patches : spliced(patches, start, end, [])]
 }
 
-/** Consecutive elements of one writer. */
-export type Elements = Pick<Piece<unknown>, 'id' | 'counter' | 'length'>
-
-export function dotsOfPieces(pieces: Sorted<Elements>): CausalContext {
-  let dots: CollectedDots
-  for (const { id, counter, length } of itemsOf(pieces)) dots = collectDot(dots, id, counter, counter + length - 1)
-  return contextOfDots(dots)
-}
-
-export function dotsOfSpans(spans: readonly Span<unknown>[]): CausalContext {
-  let dots: CollectedDots
-  for (const span of spans) dots = collectSpan(dots, span, 0, span.length)
-  return contextOfDots(dots)
-}
-
-/** Collects the dots of a span's elements from the index `from` up to `to`. */
-export function collectSpan(
-  dots: CollectedDots,
-  { run, offset }: Span<unknown>,
-  from: number,
-  to: number,
-): CollectedDots {
-  return collectDot(dots, run.id, run.start + offset + from, run.start + offset + to - 1)
-}
-
 /** Visits the elements that are in the tree, as parts of spans. Returns the missing ones. */
 export function visitPlaced<C extends Content>(
   state: SequenceState<C>,
@@ -146,16 +117,4 @@ export function visitPlaced<C extends Content>(
     ),
   )
   return contextOfDots(dots)
-}
-
-/** Returns a writer's counter ranges in a context, clipped to `from … to`. */
-export function within(context: CausalContext, id: ReplicaId, from: number, to: number): Runs {
-  const runs: number[] = []
-  const all = getOf(context, id) ?? runs
-  for (let i = runReaching(all, from); i < all.length && (all[i] as number) <= to; i += 2) {
-    const low = Math.max(from, all[i] as number)
-    const high = Math.min(to, all[i + 1] as number)
-    if (low <= high) runs.push(low, high)
-  }
-  return runs
 }

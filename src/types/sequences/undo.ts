@@ -4,6 +4,7 @@
  * Both are recorded even where another writer's deletion hides the effect, since that one may be undone later. The cost
  * is per range of elements.
  */
+
 import {
   type CausalContext,
   type CollectedDots,
@@ -14,20 +15,19 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
-import type { ReplicaId } from '../../clocks/replica-id'
 import { everyDifferentReplica } from '../../clocks/replica-map'
 import type { Restored, Scope } from '../contract'
-import { type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
-import { edit } from './editor'
+import { collectDeleted, type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
+import { collectSpan, dotIn } from './dots'
 import { eachStretchOf, lastOf, revocationIn, unsharedRevivals } from './revival'
-import { eachStanding } from './revive'
+import { stillDeleted } from './revive'
 import { revoke } from './revoke'
 import { runLengthMax } from './run'
 import type { Content } from './span'
 import { deleteDelta, noWriterLog, type SequenceState } from './state'
-import { collectSpan, dotsOfPieces, eachPart } from './tombstones'
+import { visitPlaced } from './tombstones'
 import { type ChildUndo, type Copy, copyAbsent, presentName } from './undo-copies'
-import { adopter, walkPair } from './walk'
+import { walkPair } from './walk'
 
 /** The `inverse` of all sequences. Returns the ranges that were restored as copies. */
 export function restoreSequence<C extends Content>(
@@ -39,15 +39,14 @@ export function restoreSequence<C extends Content>(
 ): Copy[] {
   let shown: CollectedDots
   let hidden: CollectedDots
-  walkPair(after, before, adopter(after.writerLogs), {
+  walkPair(after, before, {
     onlyA(span, from, to) {
       if (span.isLive) shown = collectSpan(shown, span, from, to)
     },
-    onlyB: () => undefined,
     both(a, from, b, bFrom, length) {
       if (b.isLive && !a.isLive) hidden = collectSpan(hidden, a, from, from + length)
       for (let i = 0; children !== undefined && a.isLive && b.isLive && i < length; i++) {
-        const dot = { id: a.run.id, counter: a.run.start + a.offset + from + i }
+        const dot = dotIn(a, from + i)
         if (b.content?.[bFrom + i] !== a.content?.[from + i])
           children.edited(dot, presentName(scope.peek(), dot, restored))
       }
@@ -59,9 +58,9 @@ export function restoreSequence<C extends Content>(
   let added = joinContexts(contextOfDots(shown), revived)
   let cleared = vanished
   everyDifferentReplica(after.writerLogs, before.writerLogs, ({ deletes }, old = noWriterLog(), by) => {
-    const deletions = deletes.last === null ? [] : missingDeletions(old.deletes, deletes)
+    const deletions = missingDeletions(old.deletes, deletes)
     if (deletions[0] === undefined) return true
-    const elements = dotsOfPieces(deletions.map(({ id, from, length }) => ({ id, counter: from, length })))
+    const elements = contextOfDots(collectDeleted(deletions))
     added = subtractContexts(added, elements)
     cleared = subtractContexts(cleared, elements)
     const dots = { by, first: deletions[0].counter, last: lastDot(deletes) }
@@ -91,27 +90,19 @@ function deleteElements<C extends Content>(
   children: ChildUndo<C> | undefined,
 ): void {
   let found: CollectedDots
-  const oneByOne = (id: ReplicaId, from: number, to: number): void => {
+  // Children and copies need a look at each element. The rest is deleted by range.
+  const singles = children ? elements : visitPlaced(scope.peek(), elements)
+  eachDotRange(singles, (id, from, to) => {
     for (let counter = from; counter <= to; counter++) {
       const dot: Dot = { id, counter }
       const now = presentName(scope.peek(), dot, restored)
       if (now && !children?.inserted(dot, now)) found = collectDot(found, now.id, now.counter)
     }
-  }
-  eachDotRange(elements, (id, from, to) => {
-    if (children !== undefined) return oneByOne(id, from, to)
-    const placed = (length: number, counter: number): void => {
-      found = collectDot(found, id, counter, counter + length - 1)
-    }
-    eachPart(edit(scope.peek(), null), id, from, to, placed, (low, high) => oneByOne(id, low, high))
   })
-  const present = contextOfDots(found)
-  let own: CollectedDots
-  eachStanding(scope.peek(), present, (deletion, id, from, to) => {
-    if (deletion.id === scope.writer) own = collectDot(own, id, from, to)
-  })
+  const present = joinContexts(subtractContexts(elements, singles), contextOfDots(found))
+  const own = stillDeleted(scope.peek(), present, undefined, ({ id }) => id === scope.writer)
   const deletions: Deletion[] = []
-  eachDotRange(subtractContexts(present, contextOfDots(own)), (id, from, to) => {
+  eachDotRange(subtractContexts(present, own), (id, from, to) => {
     for (let next = from; next <= to; next += runLengthMax)
       deletions.push(deletionOf(scope.take(), id, next, Math.min(runLengthMax, to - next + 1)))
   })

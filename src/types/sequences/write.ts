@@ -7,24 +7,26 @@
 
 import { eachDotRange, hasSeen, subtractContexts } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { eachReplica, mapReplicas } from '../../clocks/replica-map'
+import { mapReplicas } from '../../clocks/replica-map'
 import { zigzag } from '../../codec/byte-format'
 import type { Writer } from '../../codec/format'
 import { packer } from '../../codec/pack'
 import { writeContext, writeVector } from '../../codec/replica-map'
-import { impliedParents, insertedBy, orderedRuns, placesOf, segmentsOf } from './columns'
+import { indicesOf } from './arrays'
+import { impliedParents, insertedBy, orderedRuns, segmentsOf } from './columns'
 import type { ContentKind } from './content'
+import { writeTuples } from './content'
 import { deletionsOf } from './delete-log'
 import { writeDeletions } from './deletion-columns'
+import { dotsOfPieces } from './dots'
 import { piecesOf } from './pending'
 import { relinked } from './relink'
 import { writeRevivals } from './revival-codec'
 import { withoutRevivedContent } from './revive'
-import { type Run, right, rootRun } from './run'
+import { type Run, right } from './run'
 import type { Content } from './span'
 import { isEmptyTree } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
-import { dotsOfPieces } from './tombstones'
 
 // The format, as JSON. Each element has a dot. A run is what one writer typed in one go. A span is a contiguous part of a run that
 // is either visible or deleted. Columns keep similar numbers together, so that they compress well. Steps and distances are zigzag
@@ -80,7 +82,7 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   const deleters =
     writerLogs.ids.length === 0
       ? writerLogs
-      : mapReplicas(writerLogs, writerLog => (hasDeletions(writerLog) ? writerLog : undefined))
+      : mapReplicas(writerLogs, writerLog => (writerLog.deletes.last ? writerLog : undefined))
   const deletersCount = deleters.ids.length
   writer.beginTuple()
   writer.uint(
@@ -95,26 +97,13 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   )
   if (floor.ids.length > 0) writeVector(writer, floor)
   const lengths = isEmptyTree(root) ? noLengths : writeTree(writer, withoutRevivedContent(state), kind)
-  if (deletersCount > 0) {
-    // Avoids `writer.list`, which the check for removal-only changes interprets as new elements.
-    writer.beginList(deletersCount)
-    eachReplica(deleters, ({ runs, deletes }, id) => {
-      writer.beginTuple()
+  if (deletersCount > 0)
+    writeTuples(writer, deleters.ids, (id, i) => {
+      const { runs, deletes } = deleters.values[i] as WriterLog
       writer.id(id)
       writeDeletions(writer, id, deletionsOf(deletes), insertedBy(runs, lengths))
-      writer.end()
     })
-    writer.end()
-  }
-  if (pieces.length > 0) {
-    writer.beginList(pieces.length)
-    for (let i = 0; i < pieces.length; i++) {
-      writer.beginTuple()
-      writePiece(writer, pieces[i] as Piece<C>, kind)
-      writer.end()
-    }
-    writer.end()
-  }
+  if (pieces.length > 0) writeTuples(writer, pieces, piece => writePiece(writer, piece, kind))
   if (lost.ids.length > 0) writeContext(writer, lost)
   if (dropped.ids.length > 0) writeContext(writer, dropped)
   if (patches.length > 0) kind.rules?.writePatches(writer, patches)
@@ -123,30 +112,19 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
   // The encoder must know the elements that this state refers to but lacks.
   const only =
     pending.gone === null && pieces.length === 0 && writerLogs.ids.length === 1 ? writerLogs.values[0] : undefined
-  if (
-    only !== undefined &&
-    pending.lost.ids.length === 0 &&
-    pending.dropped.ids.length === 0 &&
-    only.deletes.closed.length === 0
-  ) {
+  if (only !== undefined && lost.ids.length === 0 && dropped.ids.length === 0 && only.deletes.closed.length === 0) {
     // Most deltas of deletions name one range.
     const { last } = only.deletes
     if (last !== null) writer.gone(last.id, last.from, last.from + last.length - 1)
   } else if (deletersCount > 0 || pending.gone !== null || lost.ids.length > 0 || dropped.ids.length > 0)
-    noteGone(state, (id, from, to) => writer.gone(id, from, to))
-}
-
-function hasDeletions(writerLog: WriterLog | undefined): boolean {
-  return writerLog !== undefined && writerLog.deletes.last !== null
+    noteGone(state, writer)
 }
 
 /**
  * Reports the elements that a state deletes, drops or patches without having them. The receiver may have dropped them.
  */
-export function noteGone<C extends Content>(
-  state: SequenceState<C>,
-  note: (id: ReplicaId, from: number, to: number) => void,
-): void {
+export function noteGone<C extends Content>(state: SequenceState<C>, codec: Pick<Writer, 'gone'>): void {
+  const note = (id: ReplicaId, from: number, to: number): void => codec.gone(id, from, to)
   const { dropped, pieces, patches } = state.pending
   if (patches.length > 0) {
     const own = dotsOfPieces(pieces)
@@ -171,8 +149,8 @@ function writeTree<C extends Content>(
   const runs = orderedRuns(state.writerLogs, lengths)
   const writers = new Set(runs.map(run => run.id))
   const ids = state.writerLogs.ids.filter(id => writers.has(id))
-  const places = placesOf(ids)
-  const ordinals = new Map(runs.map((run, i) => [run, i]))
+  const writerIndices = indicesOf(ids)
+  const ordinals = indicesOf(runs)
   const expected = new Map<ReplicaId, number>()
   const gaps = runs.map(run => {
     const gap = zigzag(run.start - (expected.get(run.id) ?? 1))
@@ -185,7 +163,7 @@ function writeTree<C extends Content>(
   writer.list(ids, id => writer.id(id))
   if (ids.length > 1)
     writer.numbers(
-      runs.map(run => places.get(run.id) as number),
+      runs.map(run => writerIndices.get(run.id) as number),
       packer,
     )
   writer.numbers(gaps, packer)
@@ -194,7 +172,7 @@ function writeTree<C extends Content>(
   const exceptions: number[] = []
   let last = 0
   runs.forEach((run, i) => {
-    const on = run.parent === rootRun ? -1 : (ordinals.get(run.parent as Run) as number)
+    const on = ordinals.get(run.parent as Run) ?? -1
     const isImplied =
       parents.runs[i] === on && parents.sides[i] === run.side && (on < 0 || parents.offsets[i] === run.parentOffset)
     if (isImplied) return

@@ -2,27 +2,27 @@
  * Reduces the delta of a rejected change to what later changes may refer to: its sequence elements, as tombstones.
  */
 
-import { emptyContext, hasSeen } from '../../clocks/causal-context'
+import { hasSeen } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import { isInitialWriter } from '../../clocks/initial-writer'
 import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { AnyCrdt, State } from '../contract'
 import type { BlankOf } from '../rejectable'
+import { dotsOfPieces } from '../sequences/dots'
 import { settled } from '../sequences/join'
 import { piecesOf } from '../sequences/pending'
-import { type Run, right } from '../sequences/run'
-import type { Content, Span } from '../sequences/span'
-import { eachSpan, emptyTree } from '../sequences/span-tree'
+import type { Content } from '../sequences/span'
+import { eachSpan, emptyTree, mapVisible } from '../sequences/span-tree'
 import {
-  makePending,
-  makePiece,
   makeState,
   type Patch,
   type Piece,
+  patchDelta,
   pendingPieces,
+  pieceOf,
+  resizedPiece,
   type SequenceState,
 } from '../sequences/state'
-import { dotsOfPieces } from '../sequences/tombstones'
 import { hasParts, isSequence, itemTypeOf, joinDeltas, mapParts } from './structure'
 
 /** Returns what stays of a rejected delta. It leaves out the elements of initial content. */
@@ -35,40 +35,23 @@ export function blankOf<T extends AnyCrdt>(type: T, delta: State<T>): State<T> {
 
 function blankSequence(type: AnyCrdt, { root, pending }: SequenceState): SequenceState {
   const item = itemTypeOf(type)
-  const pieces: Piece<never>[] = []
-  const edits = [...pending.patches]
-  eachSpan(root, span => {
-    const { run, offset, isLive, content } = span
-    if (!isInitialWriter(run.id)) pieces.push(tombstonesOf(span))
-    else if (item && isLive)
-      for (const [i, delta] of [...(content ?? [])].entries())
-        edits.push({ id: run.id, counter: run.start + offset + i, delta })
-  })
-  for (const { id, counter, length, parentId, parentCounter, side } of piecesOf(pending))
-    pieces.push(makePiece<never>(id, counter, length, parentId, parentCounter, side, null))
+  const pieces = piecesOf(pending).map(piece => resizedPiece<Content>(piece, piece.length, null))
+  eachSpan(root, span => isInitialWriter(span.run.id) || pieces.push(pieceOf(span, null)))
+  if (item === undefined) return deltaOfPieces(pieces)
+  const edits = pending.patches.concat(
+    mapVisible(root, (dot, delta) => (isInitialWriter(dot.id) ? { ...dot, delta } : undefined)),
+  )
   const inserted = dotsOfPieces(pending.pieces)
   const patches = edits.sort(compareDots).flatMap(({ id, counter, delta }): Patch[] => {
-    if (item === undefined || hasSeen(inserted, id, counter)) return []
+    if (hasSeen(inserted, id, counter)) return []
     const blank: unknown = blankOf(item, delta)
     return blank === item.bottom ? [] : [{ id, counter, delta: blank }]
   })
-  return joinDeltas(type, deltaOfPieces(pieces), patches.length === 0 ? type.bottom : deltaOfPatches(patches))
-}
-
-function tombstonesOf({ run, offset, length }: Span<unknown>): Piece<never> {
-  const { id, start, parentOffset, side } = run
-  if (offset > 0) return makePiece<never>(id, start + offset, length, id, start + offset - 1, right, null)
-  const parent = run.parent as Run
-  return makePiece<never>(id, start, length, parent.id, parent.start + parentOffset, side, null)
+  return joinDeltas(type, deltaOfPieces(pieces), patchDelta(patches))
 }
 
 /** Returns the delta that inserts some pieces. */
 export function deltaOfPieces(pieces: readonly Piece<Content>[]): SequenceState {
   const none = emptyReplicaMap<never>()
   return settled(makeState(emptyTree(), none, pendingPieces(pieces.toSorted(compareDots)), none), null)
-}
-
-function deltaOfPatches(patches: readonly Patch[]): SequenceState {
-  const none = emptyReplicaMap<never>()
-  return makeState(emptyTree(), none, makePending(null, [], emptyContext(), none, none, patches), none)
 }

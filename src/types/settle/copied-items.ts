@@ -7,14 +7,23 @@ import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/caus
 import type { Dot } from '../../clocks/dot'
 import type { AnyCrdt } from '../contract'
 import { showsSameWhole } from '../looks-same'
+import { indexBeside } from '../sequences/cursor'
 import { edit, insertAt } from '../sequences/editor'
-import { isShown, type ListState } from '../sequences/list/list-edit'
+import type { ListState } from '../sequences/list/list-edit'
 import { piecesOf } from '../sequences/pending'
 import { right } from '../sequences/run'
-import type { Content, Span } from '../sequences/span'
-import { eachSpan } from '../sequences/span-tree'
-import { makePending, makePiece, type Piece, type SequenceState, settledState } from '../sequences/state'
-import { deltaOfLost } from './removals'
+import type { Content } from '../sequences/span'
+import { mapVisible } from '../sequences/span-tree'
+import {
+  makePending,
+  type Piece,
+  parentDot,
+  patchDelta,
+  resizedPiece,
+  type SequenceState,
+  stateWith,
+  visiblePathTo,
+} from '../sequences/state'
 import { isSequence, joinDeltas, mapParts, type Rebasing } from './structure'
 
 /**
@@ -38,39 +47,29 @@ export function editOfOriginal(
 function byPosition(type: AnyCrdt, delta: unknown, states: readonly unknown[]): unknown {
   if (!isSequence(type)) return mapParts(type, delta, states, byPosition)
   const [copy, original] = states as [SequenceState, SequenceState]
-  const { root, writerLogs, pending, floor, revivals } = delta as SequenceState
+  const { pending, revivals } = delta as SequenceState
   const pieces = piecesOf(pending).map(piece => atSamePosition(piece, copy, original))
   const waiting = makePending(null, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
-  const moved = pieces.length === 0 ? delta : settledState(root, writerLogs, waiting, floor, revivals)
+  const moved = pieces.length === 0 ? delta : stateWith(delta as SequenceState, revivals, waiting)
   const [after, targets] = [joinDeltas(type, copy, delta) as ListState, shownDots(original)]
   let deleted: CollectedDots
   for (const [at, dot] of shownDots(copy).entries()) {
     const target = targets[at]
-    if (target !== undefined && !isShown(after, dot)) deleted = collectDot(deleted, target.id, target.counter)
+    if (target !== undefined && !visiblePathTo(after, dot)) deleted = collectDot(deleted, target.id, target.counter)
   }
-  return joinDeltas(type, moved, deltaOfLost(contextOfDots(deleted)))
+  return joinDeltas(type, moved, patchDelta([], contextOfDots(deleted)))
 }
 
 function shownDots({ root }: SequenceState): readonly Dot[] {
-  const dots: Dot[] = []
-  eachSpan(root, ({ run, offset, length, isLive }: Span<Content>) => {
-    for (let at = 0; isLive && at < length; at++) dots.push({ id: run.id, counter: run.start + offset + at })
-  })
-  return dots
+  return mapVisible(root, dot => dot)
 }
 
 /** Returns the piece itself if its parent is not in the copy, but in another piece of its change. */
 function atSamePosition(piece: Piece<Content>, copy: SequenceState, original: SequenceState): Piece<Content> {
-  const { id, counter, length, parentId, parentCounter, side, content } = piece
-  let [index, isFound] = [0, false]
-  eachSpan(copy.root, ({ run, offset, length: size, isLive }: Span<Content>) => {
-    if (isFound) return
-    const before = parentCounter - run.start - offset
-    isFound = run.id === parentId && before >= 0 && before < size
-    if (isLive) index += isFound ? before + (side === right ? 1 : 0) : size
-  })
-  if (!isFound) return piece
+  const { id, counter, length, side, content } = piece
+  const index = indexBeside(copy, parentDot(piece), side === right)
+  if (index === undefined) return piece
   // Only the parent is needed: the editor is thrown away.
-  const place = insertAt(edit(original, null), id, counter, index, content?.slice(0, 1) ?? ' ')
-  return makePiece(id, counter, length, place.parentId, place.parentCounter, place.side, content)
+  const first = insertAt(edit(original, null), id, counter, index, content?.slice(0, 1) ?? ' ')
+  return resizedPiece(first, length, content)
 }

@@ -4,14 +4,17 @@
  * `was` is the state with the rejected changes, and `now` the state without them.
  */
 
-import { type CausalContext, emptyContext, hasSeen } from '../../clocks/causal-context'
-import { compareDots, type Dot } from '../../clocks/dot'
+import type { CausalContext } from '../../clocks/causal-context'
+import type { Dot } from '../../clocks/dot'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
 import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../dot-fun'
 import { looksSame } from '../looks-same'
+import { hasDot, onlyIn, without } from '../sequences/dots'
 import { countsApart } from './counters'
 import { cellOf, isCounter, isDotStore, joinDeltas, somePart } from './structure'
+
+export { without }
 
 type Store = DotFun<unknown>
 
@@ -59,7 +62,7 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
   const resolvesConflict = delta.some(isLive) && onlyIn(was, now).some(({ id }) => id !== own.id)
   if (!resolvesConflict && without(live, returned).some(({ id }) => id === own.id)) return true
   if (!delta.every(isLive)) return false
-  const after = (change: Store): unknown => type.view(type.join(now, change, emptyContext(), emptyContext(), null))
+  const after = (change: Store): unknown => type.view(joinDeltas(type, now, change))
   return !looksSame(after(delta), after(replacing)) && !looksSame(after(delta), type.view(now))
 }
 
@@ -76,7 +79,7 @@ export function removesMissing(
   if (rejected === type.bottom || delta === type.bottom) return false
   if (isDotStore(type)) {
     const replaced = without(rejected as Store, now as Store).filter(entry => !isLive(entry))
-    return !(delta as Store).some(hidesOlder) && replaced.some(({ id, counter }) => hasSeen(missing, id, counter))
+    return !(delta as Store).some(hidesOlder) && replaced.some(dot => hasDot(missing, dot))
   }
   return somePart(type, delta, [rejected, now], (child, part, others) => removesMissing(child, part, others, missing))
 }
@@ -124,18 +127,4 @@ function replacesAll(type: AnyCrdt, delta: Store, was: Store, rejected: number, 
   const removed = delta.filter(entry => !isLive(entry))
   if (without(liveEntries(was), removed).length === 0) return true
   return left < rejected && (left === 0 || type.isRegister === true)
-}
-
-/** Returns the entries that are live in `store` and not in `other`. */
-export function onlyIn<Entry extends Store[number]>(store: readonly Entry[], other: Store): readonly Entry[] {
-  return without(store.filter(isLive), liveEntries(other))
-}
-
-/** Returns the entries whose dots are not in `other`. Both ascend. */
-export function without<Entry extends Dot>(entries: readonly Entry[], other: readonly Dot[]): readonly Entry[] {
-  let at = 0
-  return entries.filter(entry => {
-    while (at < other.length && compareDots(other[at] as Dot, entry) < 0) at++
-    return at === other.length || compareDots(other[at] as Dot, entry) > 0
-  })
 }

@@ -3,9 +3,10 @@
  * rejected one there without a trace, but the undo history of the next writer still has it.
  */
 
-import { type CausalContext, hasSeen } from '../../clocks/causal-context'
+import type { CausalContext } from '../../clocks/causal-context'
 import type { AnyCrdt } from '../contract'
 import { type DotFun, emptyDotFun } from '../dot-fun'
+import { hasDot } from '../sequences/dots'
 import { hasParts, isDotStore, joinDeltas, mapParts, somePart } from './structure'
 
 const keepsOnlyWinner = (type: AnyCrdt): boolean => type.bottom === emptyDotFun() && !isDotStore(type)
@@ -26,8 +27,6 @@ export function withLastWrites(type: AnyCrdt, last: unknown, delta: unknown): un
 
 /** Returns true if a delta writes to a register whose last write was rejected. */
 export function replacesVoidWrite(type: AnyCrdt, delta: unknown, last: unknown, voids: CausalContext): boolean {
-  if (keepsOnlyWinner(type)) return (last as DotFun<unknown>).some(({ id, counter }) => hasSeen(voids, id, counter))
-  const unless = (child: AnyCrdt, part: unknown, [before]: readonly unknown[]): unknown =>
-    replacesVoidWrite(child, part, before, voids) ? undefined : part
-  return mapParts(type, delta, [last], unless) === undefined
+  if (keepsOnlyWinner(type)) return (last as DotFun<unknown>).some(dot => hasDot(voids, dot))
+  return somePart(type, delta, [last], (child, part, [before]) => replacesVoidWrite(child, part, before, voids))
 }

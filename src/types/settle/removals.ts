@@ -1,15 +1,15 @@
 /** Adjusts deltas that clear a whole row, when earlier changes of that row were rejected. */
 
 import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../clocks/causal-context'
-import { countReplicas, emptyReplicaMap, mapReplicas } from '../../clocks/replica-map'
+import { countReplicas, mapReplicas } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import { type CounterState, makeRow } from '../counter-rows'
 import { type DotFun, isLive, removeLive } from '../dot-fun'
-import { emptyTree, isEmptyTree } from '../sequences/span-tree'
-import { emptyState, makePending, makeState, noPending, type SequenceState, settledState } from '../sequences/state'
+import { hasDot, onlyIn } from '../sequences/dots'
+import { isEmptyTree } from '../sequences/span-tree'
+import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
 import { returnedRows } from './counters'
-import { onlyIn } from './dot-stores'
-import { hasParts, isCounter, isDotStore, isSequence, joinDeltas, mapParts } from './structure'
+import { hasParts, isCounter, isDotStore, isSequence, joinDeltas, mapParts, somePart } from './structure'
 
 /** Returns true if a delta removes all content of a state. */
 export function clearsAll(type: AnyCrdt, delta: unknown, state: unknown): boolean {
@@ -28,7 +28,7 @@ export function hasWrites(type: AnyCrdt, delta: unknown, own: CausalContext): bo
     return !isEmptyTree(root) || pending.pieces.length > 0
   }
   if (!hasParts(type)) return type.alive(delta)
-  return mapParts(type, delta, [], (child, part) => (hasWrites(child, part, own) ? undefined : part)) === undefined
+  return somePart(type, delta, [], (child, part) => hasWrites(child, part, own))
 }
 
 /** Returns the delta that removes what is live in `now` and not in `was`: what rejected changes had removed. */
@@ -38,17 +38,10 @@ export function clearReturned(type: AnyCrdt, was: unknown, now: unknown): unknow
   if (isCounter(type, now)) return returnedRows(was as CounterState, now as CounterState)
   if (isSequence(type)) {
     const shown = (state: unknown): CausalContext => (type.clear(state) as SequenceState).pending.lost
-    return deltaOfLost(subtractContexts(shown(now), shown(was)))
+    return patchDelta([], subtractContexts(shown(now), shown(was)))
   }
   if (hasParts(type)) return mapParts(type, now, [was], (child, part, [old]) => clearReturned(child, old, part))
   return type.clear(was) === type.bottom ? type.clear(now) : type.bottom
-}
-
-/** Returns the delta that deletes sequence elements without a dot. */
-export function deltaOfLost(lost: CausalContext): SequenceState {
-  if (countReplicas(lost) === 0) return emptyState()
-  const none = emptyReplicaMap<never>()
-  return makeState(emptyTree(), none, makePending(null, [], null, lost, none, []), none)
 }
 
 /**
@@ -59,7 +52,7 @@ export function deltaOfLost(lost: CausalContext): SequenceState {
 export function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: CausalContext): unknown {
   if (type.clear(was) === type.bottom) return delta
   if (isDotStore(type)) {
-    const kept = (delta as DotFun<unknown>).filter(entry => isLive(entry) || hasSeen(own, entry.id, entry.counter))
+    const kept = (delta as DotFun<unknown>).filter(entry => isLive(entry) || hasDot(own, entry))
     return kept.length === 0 ? type.bottom : kept
   }
   if (isCounter(type, delta))
@@ -78,12 +71,13 @@ function isOnlyClearing(type: AnyCrdt, delta: unknown, was: unknown): boolean {
   return joinDeltas(type, clearing, delta) === clearing
 }
 
-function withoutLost({ root, writerLogs, pending, floor }: SequenceState, own: CausalContext): SequenceState {
+function withoutLost(delta: SequenceState, own: CausalContext): SequenceState {
+  const { root, pending } = delta
   const foreign = subtractContexts(pending.lost, own)
   const lost = subtractContexts(pending.lost, foreign)
   const gone = pending.gone && subtractContexts(pending.gone, foreign)
-  const patches = pending.patches.filter(({ id, counter }) => hasSeen(own, id, counter))
+  const patches = pending.patches.filter(dot => hasDot(own, dot))
   const isEmpty = isEmptyTree(root) && pending.pieces.length + patches.length + countReplicas(lost) === 0
   const rest = isEmpty ? noPending<never>() : makePending(null, pending.pieces, gone, lost, emptyContext(), patches)
-  return settledState(root, writerLogs, rest, floor, [])
+  return stateWith(delta, [], rest)
 }

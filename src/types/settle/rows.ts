@@ -4,16 +4,19 @@
  * A row's *marks* record its creations, its deletions, and the edits that protect it from deletion.
  */
 
-import { type CollectedDots, collectDot, contextOfDots, emptyContext } from '../../clocks/causal-context'
+import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { dotEntry, emptyDotFun, isLive } from '../dot-fun'
 import type { ProductState } from '../product'
 import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
+import { mapItems } from '../sequences/arrays'
+import { dotOnly, onlyIn } from '../sequences/dots'
 import { elementsOf, positionOf } from '../sequences/list/movable-state'
-import { onlyIn, without, withoutVoid } from './dot-stores'
-import { clearReturned, clearsAll, deltaOfLost, hasWrites, withoutClearing } from './removals'
+import { patchDelta } from '../sequences/state'
+import { without, withoutVoid } from './dot-stores'
+import { clearReturned, clearsAll, hasWrites, withoutClearing } from './removals'
 import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structure'
 
 /** Returns true for the type under a key of an `orMap`, or of an element of a movable list. */
@@ -31,7 +34,7 @@ export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change:
   if (isMarked(was) && !isPresent(was) && isPresent(now) && isCreated(delta)) {
     // The change replaced a row that a rejected deletion had hidden. It now edits that row.
     const writes = withoutClearing(type, delta, was, change.seen) as Row | undefined
-    const blank = type.join(was, type.clear(was), emptyContext(), emptyContext(), null) as Row
+    const blank = joinDeltas(type, was, type.clear(was) as Row)
     const edit = writes && rebaseContent(type, writes, blank, now, change)
     return edit && withReturnedCovered(edit, blank, now)
   }
@@ -73,7 +76,7 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
   if (marksOf(delta, 'deleted').length > 0) return withReturnedCovered(rebased, was, now)
   if (isCreated(delta) || !isPresent(was) || isPresent(now)) return rebased
   if (isElement(type) || isMarked(delta) || isMarked(now)) {
-    const after = type.join(now, rebased, emptyContext(), emptyContext(), null) as Row
+    const after = joinDeltas(type, now, rebased)
     const isSameRow = onlyIn(marksOf(was), marksIn(now)).length < marksOf(was).length
     return isSameRow && isPresent(after) ? rebased : undefined
   }
@@ -83,8 +86,8 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
   return joinDeltas(type, rebased, type.bottom.with(0, [dotEntry(id, counter, 0, undefined)]))
 }
 
-/** Rebases each part. The marks inherit no removals, because no write replaces them all. */
-function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
+/** Rebases each part of a row or tree node. Its marks or moves inherit no removals, because no write replaces them all. */
+export function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
   return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
     step === 0 ? withoutVoid(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
   ) as Row | undefined
@@ -93,11 +96,11 @@ function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }
 /** Makes deletions also cover the marks that rejected changes had removed. */
 function withReturnedCovered(delta: Row, was: Row, now: Row): Row {
   const returned = onlyIn(marksIn(now), marksIn(was)).filter(({ value }) => value === undefined || value === 'kept')
-  const marks = marksIn(delta).map(mark => {
-    const more = mark.covers ? without(returned, mark.covers).map(({ id, counter }) => ({ id, counter })) : []
+  const marks = mapItems(marksIn(delta), mark => {
+    const more = mark.covers ? without(returned, mark.covers).map(dotOnly) : []
     return more.length === 0 ? mark : { ...mark, covers: [...(mark.covers ?? []), ...more].sort(compareDots) }
   })
-  return marks.every((mark, i) => mark === marksIn(delta)[i]) ? delta : delta.with(0, marks)
+  return marks === marksIn(delta) ? delta : delta.with(0, marks)
 }
 
 /** Returns true for the product of slots and elements. */
@@ -122,6 +125,6 @@ export function rebaseMovableList(
     const before = positionOf(champGet(elementsOf(delta), key) as Row)
     for (const { id, counter } of without(positionOf(element), before)) slots = collectDot(slots, id, counter)
   })
-  if (slots === undefined) return rebased as ProductState
-  return joinDeltas(type, rebased, type.bottom.with(0, deltaOfLost(contextOfDots(slots))))
+  if (!slots) return rebased as ProductState
+  return joinDeltas(type, rebased, type.bottom.with(0, patchDelta([], contextOfDots(slots))))
 }

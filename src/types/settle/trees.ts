@@ -6,10 +6,11 @@ import { emptyContext } from '../../clocks/causal-context'
 import { champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { hasLive, joinDotFuns, latestEntry, liveEntries, removeLive } from '../dot-fun'
-import { countingMoves, isKeepMark, type Moves, movesType, type Place } from '../sequences/tree/tree-moves'
+import { onlyIn } from '../sequences/dots'
+import { countingMoves, isKeepMark, type Moves, movesType, type Place, topFinder } from '../sequences/tree/tree-moves'
 import { movesIn, type TreeSlot, type TreeState } from '../sequences/tree/tree-shape'
-import { onlyIn, without, withoutVoid } from './dot-stores'
-import { withReturnedCleared } from './rows'
+import { without } from './dot-stores'
+import { rebaseContent, withReturnedCleared } from './rows'
 import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structure'
 
 /** Returns true for a dot map from nodes to their moves. */
@@ -33,9 +34,7 @@ export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now:
     const isRestored = onlyIn(movesIn(next), movesIn(old)).some(isDeletion) && !movesIn(next).some(isKeepMark)
     if (!isClearing && !isDeleting && (isVoid(node) || isRestored || (showsInWas(node) && !showsInNow(node))))
       return undefined
-    const rebased = mapParts(slot, edit, [old, next], (child, held, [before, after], at) =>
-      at === 0 ? withoutVoid(moves, movesIn(old), movesIn(next)) : change.rebase(child, held, before, after),
-    ) as TreeSlot | undefined
+    const rebased = rebaseContent(slot, edit, old, next, change)
     if (rebased === undefined) return undefined
     if (isClearing) return withReturnedCleared(slot, rebased, edit, old, next)
     // A deletion only counts if it removes the marks that keep the node.
@@ -58,22 +57,12 @@ function isCreated(slot: TreeSlot | undefined): boolean {
  * They do not if the node is in the trash, or if a move would form a cycle.
  */
 function showsAfter(state: TreeState, delta: TreeState): (node: string) => boolean {
-  const known = new Map<string, boolean>()
   const parentOf = (node: string): Place => {
     const [old, added] = [movesIn(champGet(state, node)), movesIn(champGet(delta, node))]
     const moves = added.length === 0 ? old : joinDotFuns(old, added, emptyContext(), emptyContext())
     const move = latestEntry(countingMoves(moves))?.value
     return move === undefined ? false : move.parent
   }
-  return node => {
-    const path: string[] = []
-    let at: Place = node
-    for (; typeof at === 'string' && !known.has(at); at = parentOf(at)) {
-      known.set(at, false)
-      path.push(at)
-    }
-    const shows = typeof at === 'string' ? known.get(at) === true : at === null
-    for (const passed of path) known.set(passed, shows)
-    return shows
-  }
+  const topOf = topFinder(parentOf)
+  return node => topOf(node) === null
 }

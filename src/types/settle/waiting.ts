@@ -50,8 +50,8 @@ function someSequence(
   return (
     test(delta as SequenceState, state as SequenceState) ||
     (item !== undefined &&
-      (delta as SequenceState).pending.patches.some(({ id, counter, delta: edit }) =>
-        someSequence(item, edit, heldAt(state as ListState, { id, counter, bottom: item.bottom }), test),
+      (delta as SequenceState).pending.patches.some(patch =>
+        someSequence(item, patch.delta, heldAt(state as ListState, patch, item), test),
       ))
   )
 }

@@ -31,48 +31,50 @@ import { presence } from '../presence'
 import { register } from '../register'
 import { removeWinsSet } from '../remove-wins-set'
 import { resettableCounter } from '../resettable-counter'
+import { list } from '../sequences/list/list'
+import { movableList } from '../sequences/list/movable-list'
+import { richDocument } from '../sequences/rich-text/rich-document'
+import { richText } from '../sequences/rich-text/rich-text'
 import { text } from '../sequences/text/text'
 import { tree } from '../sequences/tree/tree'
-import type { TypeCode, TypeModules } from './catalog'
-import { lists } from './list-types'
-import { richTypes } from './rich-types'
+import type { TypeCode } from './catalog'
 
-const modules: TypeModules = {
-  addWinsSet: { addWinsSet },
-  boundedCounter: { boundedCounter },
-  causalLengthSet: { causalLengthSet },
-  disableWinsFlag: { disableWinsFlag },
-  enableWinsFlag: { enableWinsFlag },
-  gCounter: { gCounter },
-  growOnlySet: { growOnlySet },
-  lwwMap: { lwwMap },
-  lwwRegister: { lwwRegister },
-  maxRegister: { maxRegister },
-  minRegister: { minRegister },
-  mvMap: { mvMap },
-  mvRegister: { mvRegister },
-  orMap: { orMap },
-  pnCounter: { pnCounter },
-  presence: { presence },
-  register: { register },
-  removeWinsSet: { removeWinsSet },
-  resettableCounter: { resettableCounter },
-  list: lists,
-  movableList: lists,
-  richDocument: richTypes,
-  richText: richTypes,
-  text: { text },
-  tree: { tree },
-  latticeRegister: {
-    latticeRegister,
-    lexicographicLattice,
-    maxLattice,
-    minLattice,
-    productLattice,
-    recordLattice,
-    unionLattice,
-  },
+/** One object can serve as the module of every type, because their exports have different names. */
+const allExports = {
+  addWinsSet,
+  boundedCounter,
+  causalLengthSet,
+  disableWinsFlag,
+  enableWinsFlag,
+  gCounter,
+  growOnlySet,
+  lwwMap,
+  lwwRegister,
+  maxRegister,
+  minRegister,
+  mvMap,
+  mvRegister,
+  orMap,
+  pnCounter,
+  presence,
+  register,
+  removeWinsSet,
+  resettableCounter,
+  list,
+  movableList,
+  richDocument,
+  richText,
+  text,
+  tree,
+
+  latticeRegister,
+  lexicographicLattice,
+  maxLattice,
+  minLattice,
+  productLattice,
+  recordLattice,
+  unionLattice,
 }
 
 /** Returns the module of any built-in type at once. */
-export const allTypes: TypeCode = tag => modules[tag]
+export const allTypes: TypeCode = () => allExports

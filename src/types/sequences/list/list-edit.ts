@@ -3,17 +3,16 @@
  */
 
 import type { Dot } from '../../../clocks/dot'
-import { emptyReplicaMap, getOf } from '../../../clocks/replica-map'
 import { InvariantError, show } from '../../../core/base/error'
 import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
+import { isIndex } from '../arrays'
 import { deleteAt, edit, finish, insertAt } from '../editor'
 import { isWaiting } from '../pending'
 import { holderOf, revivalAt } from '../revival'
 import { revivalDelta } from '../revive'
-import { findRun } from '../run-index'
 import { spanLengthMax } from '../span'
-import { emptyTree, type Path, pathIn, seekElement, spanAt } from '../span-tree'
-import { deleteDelta, insertDelta, makePending, makePiece, makeState, type SequenceState } from '../state'
+import { itemAtPath } from '../span-tree'
+import { deleteDelta, insertDelta, patchDelta, resizedPiece, type SequenceState, visiblePathTo } from '../state'
 import type { Items } from './list-view'
 
 /** The internal state of a list. Treat it as opaque. */
@@ -30,9 +29,7 @@ export function insertItems(scope: Scope<ListState>, index: number, items: Items
   const first = insert(0, length > spanLengthMax ? items.slice(0, spanLengthMax) : items)
   for (let from = spanLengthMax; from < length; from += spanLengthMax)
     insert(from, items.slice(from, from + spanLengthMax))
-  const { parentId, parentCounter, side } = first
-  const piece = makePiece(writer, counter, length, parentId, parentCounter, side, items)
-  scope.emit(insertDelta(piece), joins ? undefined : finish(editor))
+  scope.emit(insertDelta(resizedPiece(first, length, items)), joins ? undefined : finish(editor))
   return counter
 }
 
@@ -44,14 +41,37 @@ export function deleteItems(scope: Scope<ListState>, index: number, count: numbe
   scope.emit(deleteDelta(scope.writer, ranges), finish(editor))
 }
 
+/** A prototype that adds the rest of `Edit` to `Base`. Its instances have the properties `Own`. */
+export type Extending<Base, Edit, Own> = { readonly __proto__: Base } & Omit<Edit, keyof Base> & ThisType<Edit & Own>
+
+interface ListMethods {
+  readonly length: number
+  delete(index: number, count?: number): void
+  clear(): void
+}
+
+/** The edit methods that lists of values and of nested CRDTs share. */
+export const listMethods: ListMethods & ThisType<ListMethods & { readonly scope: Scope<ListState> }> = {
+  get length() {
+    return this.scope.peek().root.visible
+  },
+  delete(index, count = 1) {
+    checkRange('delete', index, count, this.length)
+    deleteItems(this.scope, index, count)
+  },
+  clear() {
+    deleteItems(this.scope, 0, this.length)
+  },
+}
+
 export function checkIndex(what: string, index: number, last: number): void {
-  if (Number.isInteger(index) && index >= 0 && index <= last) return
+  if (isIndex(index, last)) return
   throw wrong(what, last < 0 ? 'an existing element, but the list is empty' : `an index from 0 to ${last}`, index)
 }
 
 export function checkRange(what: string, index: number, count: number, length: number): void {
   checkIndex(what, index, length)
-  if (!Number.isInteger(count) || count < 0 || index + count > length)
+  if (!isIndex(count, length - index))
     throw wrong(what, `a count from 0 to ${length - index}, as the list has ${length} elements`, count)
 }
 
@@ -59,43 +79,29 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
   return new InvariantError('argument', `List ${what}: expected ${expected}, got ${show(got)}. Nothing was changed.`)
 }
 
-/** Returns the path to a visible element. O(log n · log depth). */
-function pathTo({ root, writerLogs }: ListState, { id, counter }: Dot): Path<Items> | undefined {
-  const writerLog = getOf(writerLogs, id)
-  const run = writerLog === undefined ? undefined : findRun(writerLog.runs, counter)
-  const path = pathIn(root, null)
-  if (run === undefined || !seekElement(path, run, counter - run.start)) return undefined
-  return spanAt(path).isLive ? path : undefined
-}
-
-export function isShown(state: ListState, dot: Dot): boolean {
-  return pathTo(state, dot) !== undefined
-}
-
 /**
  * Returns the scope of an element's child. A deleted element reads as empty and ignores writes, until it is restored.
  */
-export function elementScope(scope: Scope<ListState>, { bottom }: AnyCrdt, { id, counter }: Dot): Scope<unknown> {
-  return scopeAt(scope, { id, counter, bottom: bottom as unknown, scope }, heldAt, patchAt)
+export function elementScope(scope: Scope<ListState>, child: AnyCrdt, dot: Dot): Scope<unknown> {
+  return scopeAt(scope, { scope, child, dot }, readElement, wrapElement)
 }
 
-interface ElementPlace extends Dot {
-  readonly bottom: unknown
+interface ElementRef {
   readonly scope: Scope<ListState>
+  readonly child: AnyCrdt
+  readonly dot: Dot
 }
+
+// Not closures, because a scope is created for every edit.
+const readElement = (state: ListState, ref: ElementRef): unknown => heldAt(state, ref.dot, ref.child)
+const wrapElement = (delta: unknown, ref: ElementRef): ListState => patchOf(ref.scope.peek(), ref.dot, delta)
 
 /** Returns the child state of an element, or `bottom` if it is deleted. */
-export function heldAt(state: ListState, at: Omit<ElementPlace, 'scope'>): unknown {
+export function heldAt(state: ListState, at: Dot, { bottom }: AnyCrdt): unknown {
   const revived = holderOf(revivalAt(state.revivals, at))?.child
   if (revived) return revived[0]
-  const path = pathTo(state, at)
-  return path === undefined ? at.bottom : (spanAt(path).content as Items)[path.within]
-}
-
-const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
-
-function patchAt(delta: unknown, place: ElementPlace): ListState {
-  return patchOf(place.scope.peek(), place, delta)
+  const path = visiblePathTo(state, at)
+  return path ? itemAtPath(path) : bottom
 }
 
 /** Returns the delta of a list that edits the child under a dot. */
@@ -105,6 +111,5 @@ export function patchOf({ revivals }: ListState, { id, counter }: Dot, delta: un
     const revocations = [{ ...holder, child: [delta] }]
     return revivalDelta([{ id, counter, length: 1, revocations, isLost: false, content: null }])
   }
-  const pending = makePending<Items>(null, [], nothing, nothing, nothing, [{ id, counter, delta }])
-  return makeState(emptyTree<Items>(), nothing, pending, nothing)
+  return patchDelta([{ id, counter, delta }])
 }

@@ -10,7 +10,7 @@ import { countLeading } from '../../../core/collections/search'
 import { mayCarry } from '../../carried'
 import type { AnyCrdt, KeyOf } from '../../contract'
 import { hiddenIn, sourceOf } from '../../view-source'
-import { longestIncreasing } from '../longest-increasing'
+import { longestIncreasing, pushTo } from '../arrays'
 import { replacements } from '../myers'
 import { isObject, likenessOf } from './list-likeness'
 import type { PieceHint, Trace } from './list-pieces'
@@ -173,7 +173,7 @@ function pairBy([old, wanted]: Sides, ofOld: NameOf, ofWanted = ofOld): void {
   const named = new Map<unknown, Entry[]>()
   for (const entry of old.toReversed()) {
     const name = ofOld(entry)
-    if (!entry.match && !named.get(name)?.push(entry)) named.set(name, [entry])
+    if (!entry.match) pushTo(named, name, entry)
   }
   for (const entry of wanted) if (!entry.match) pair(named.get(ofWanted(entry))?.pop(), entry)
 }

@@ -1,14 +1,16 @@
 /** Reconcile, undo and `why` for lists of nested CRDTs. */
 
 import type { Dot } from '../../../clocks/dot'
-import type { AnyCrdt, Contribution, Facets, FacetsOf, Restored, Scope } from '../../contract'
+import type { AnyCrdt, Facets, FacetsOf, Restored, Scope } from '../../contract'
 import { isBuiltOn } from '../../facets-rows'
 import { attempt, copyState, hasRemovable } from '../../record-fields'
 import { showsSame } from '../../shows-same'
+import { isIndex } from '../arrays'
 import { holderOf, revivalAt, revocationIn } from '../revival'
-import { eachSpan, type Node } from '../span-tree'
+import { mapVisible, type Node } from '../span-tree'
+import { visiblePathTo } from '../state'
 import { restoreSequence } from '../undo'
-import { elementScope, heldAt, isShown, type ListState } from './list-edit'
+import { elementScope, heldAt, type ListState } from './list-edit'
 import { reconcileChildren } from './list-reconcile'
 import { heldAtIndex, type Items } from './list-view'
 
@@ -19,7 +21,7 @@ export function listOfFacets(
 ): Facets<ListState> {
   const facets: Facets<unknown> = facetsOf(child)
   return {
-    reconcile: (scope, next, keyOf) => reconcileChildren(scope, next, keyOf, { child, facetsOf, view }),
+    reconcile: (scope, next, keyOf) => reconcileChildren(scope, next, keyOf, child, facetsOf, view),
     inverse(scope, before, after, restored) {
       const at = (dot: Dot): Scope<unknown> => elementScope(scope, child, dot)
       // A restored child is a copy, so its parts must be found by any dot that they ever had.
@@ -27,7 +29,7 @@ export function listOfFacets(
         ...restored,
         note: (from, to) => restored.note(from, to, true),
       }
-      const held = (state: ListState, dot: Dot): unknown => heldAt(state, { ...dot, bottom: child.bottom as unknown })
+      const held = (state: ListState, dot: Dot): unknown => heldAt(state, dot, child)
       // An undo has copied the child as the change left it. If it was another writer's, `restored` does not know the
       // dots.
       const isRewritten = (dot: Dot, now: Dot): boolean => {
@@ -38,7 +40,7 @@ export function listOfFacets(
       restoreSequence(scope, before, after, restored, {
         blank: length => Array.from({ length }, () => child.bottom as unknown),
         edited(dot, now) {
-          if (now === undefined || !isShown(scope.peek(), now)) return
+          if (now === undefined || !visiblePathTo(scope.peek(), now)) return
           const old = held(before, dot)
           // The inverse may revert only some fields of a copy, such as its counters.
           const isByValue = !restored.author && isRewritten(dot, now)
@@ -47,7 +49,7 @@ export function listOfFacets(
             attempt(() => facets.reconcile(at(now), child.view(old), () => undefined))
         },
         inserted(dot, now) {
-          if (!isShown(after, dot) || !isShown(scope.peek(), now) || isRewritten(dot, now)) return false
+          if (!visiblePathTo(after, dot) || !visiblePathTo(scope.peek(), now) || isRewritten(dot, now)) return false
           // An element that other writers have edited stays whole, unless its insertion was rejected.
           if (!restored.author) return isBuiltOn({ child, facetsOf, restored }, at(now), held(after, dot))
           facets.inverse(at(now), child.bottom, held(after, dot), inside)
@@ -57,20 +59,9 @@ export function listOfFacets(
       })
     },
     why(state) {
-      const winners: Contribution[] = []
-      const losers: Contribution[] = []
-      eachSpan(state.root, ({ isLive, content }) => {
-        for (const held of isLive && content !== null ? content : []) {
-          const inside = facets.why(held)
-          winners.push(...inside.winners)
-          losers.push(...inside.losers)
-        }
-      })
-      return { winners, losers }
+      const all = mapVisible(state.root, (_, held) => facets.why(held))
+      return { winners: all.flatMap(each => each.winners), losers: all.flatMap(each => each.losers) }
     },
-    part({ root }, step) {
-      if (typeof step !== 'number' || !Number.isInteger(step) || step < 0 || step >= root.visible) return undefined
-      return [child, heldAtIndex(root, step)]
-    },
+    part: ({ root }, step) => (isIndex(step, root.visible - 1) ? [child, heldAtIndex(root, step)] : undefined),
   }
 }

@@ -2,32 +2,34 @@
  * Lists whose elements are replicated types. Deleting an element deletes all of its content.
  */
 
-import { hasSeen } from '../../../clocks/causal-context'
 import { compareDots, counterMax } from '../../../clocks/dot'
 import type { Reader } from '../../../codec/format'
-import type { AnyCrdt, Crdt, Edit, Scope, Seen, Value } from '../../contract'
+import type { AnyCrdt, Crdt, Edit, Scope, Value } from '../../contract'
 import { isStruct } from '../../shape'
-import type { ContentKind, ElementRules } from '../content'
+import type { ContentKind } from '../content'
+import { hasDot } from '../dots'
 import { sequenceWithoutHistory } from '../history'
 import { sequenceParts } from '../sequence-parts'
 import { dotAtIndex } from '../span-tree'
 import type { Patch } from '../state'
-import { checkIndex, checkRange, deleteItems, elementScope, insertItems, type ListState } from './list-edit'
+import type { Extending } from './list-edit'
+import { checkIndex, elementScope, insertItems, type ListState, listMethods } from './list-edit'
 import { listOfFacets } from './list-of-facets'
+import type { ChildRules } from './list-patches'
 import {
-  forgetPatches,
   joinEdits,
   joinedAbsent,
+  joinedBoth,
   joinedFresh,
   joinPendingPatches,
+  joinRevivedChildren,
   keepAsPatches,
-  mapElements,
+  mapStates,
   patchesSince,
-  patchPlaced,
   placePatches,
   replaceContent,
+  takePatches,
 } from './list-patches'
-import { joinRevivedChildren } from './list-revivals'
 import { type Items, viewOfChildren } from './list-view'
 
 /** The methods that edit a `list(child)` inside a change. */
@@ -77,10 +79,8 @@ interface Open {
 }
 
 /** A shared prototype, because an edit object is created for every change. */
-const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
-  get length() {
-    return this.scope.peek().root.visible
-  },
+const methods: Extending<typeof listMethods, ListOfEdit<unknown>, Open> = {
+  __proto__: listMethods,
   insert(index) {
     const { scope, child } = this
     checkIndex('insert', index, this.length)
@@ -94,13 +94,6 @@ const methods: ListOfEdit<unknown> & ThisType<ListOfEdit<unknown> & Open> = {
     const { scope, child } = this
     checkIndex('at', index, this.length - 1)
     return child.edit(elementScope(scope, child, dotAtIndex(scope.peek(), index))) as unknown
-  },
-  delete(index, count = 1) {
-    checkRange('delete', index, count, this.length)
-    deleteItems(this.scope, index, count)
-  },
-  clear() {
-    deleteItems(this.scope, 0, this.length)
   },
 }
 
@@ -134,10 +127,8 @@ function readPatches(child: AnyCrdt, reader: Reader): Patch[] {
   return patches
 }
 
-function rulesOf(child: AnyCrdt): ElementRules<Items> {
+function rulesOf(child: AnyCrdt): ChildRules {
   const nothing: unknown = child.bottom
-  const join = (a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown =>
-    child.join(a, b, seenByA, seenByB, null) as unknown
   // The kind of a record differs between versions; its causal fields are cleared in all of them.
   const clear = (delta: unknown): unknown => (child.kind === 'causal' || isStruct(child) ? child.clear(delta) : nothing)
   return {
@@ -146,37 +137,23 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
     joinPendingPatches,
     joinedFresh,
     joinedAbsent,
-    patchPlaced,
+    joinedBoth,
     placePatches,
     keepAsPatches,
-    forgetPatches,
+    takePatches,
     replaceContent,
     patchesSince,
-    nothing,
-    patch(content, at, delta, seenByA, seenByB) {
-      const next = join(content[at], delta, seenByA, seenByB)
-      return next === content[at] ? content : withItem(content, at, next)
+    child,
+    join: (a, b, seenByA, seenByB) => child.join(a, b, seenByA, seenByB, null),
+    since([newer], older, gap) {
+      const delta: unknown = child.since(newer, older ? older[0] : nothing, gap)
+      return delta === nothing ? undefined : [delta]
     },
-    joinPatches: join,
-    join(a, from, b, bFrom, length, seenByA, seenByB) {
-      let isSame = true
-      const joined = Array.from({ length }, (_, i) => {
-        const next = join(a[from + i], b[bFrom + i], seenByA, seenByB)
-        isSame &&= next === a[from + i]
-        return next
-      })
-      return isSame ? null : joined
-    },
-    since(newer, at, older, olderAt, gap) {
-      const delta: unknown = child.since(newer[at], older === null ? nothing : older[olderAt], gap)
-      return delta === nothing ? undefined : delta
-    },
-    holding: state => [state],
     blank: length => Array.from({ length }, () => nothing),
     clearPatches: (patches, deleted) =>
       patches
-        .filter(({ id, counter }) => !hasSeen(deleted, id, counter))
-        .map(({ id, counter, delta }) => ({ id, counter, delta: clear(delta) }))
+        .filter(patch => !hasDot(deleted, patch))
+        .map(patch => ({ ...patch, delta: clear(patch.delta) }))
         .filter(({ delta }) => delta !== nothing),
     writePatches: (writer, patches) =>
       writer.list(patches, ({ id, counter, delta }) =>
@@ -188,18 +165,4 @@ function rulesOf(child: AnyCrdt): ElementRules<Items> {
       ),
     readPatches: reader => readPatches(child, reader),
   }
-}
-
-function withItem(items: Items, at: number, item: unknown): Items {
-  const copy = items.slice()
-  copy[at] = item
-  return copy
-}
-
-/** Maps the state of each child. Returns `state` itself if none changes. */
-function mapStates(state: ListState, change: (held: unknown) => unknown): ListState {
-  return mapElements(state, items => {
-    const changed = items.map(change)
-    return changed.every((item, i) => item === items[i]) ? items : changed
-  })
 }

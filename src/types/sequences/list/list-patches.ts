@@ -5,51 +5,72 @@
  * So each version has one state for each element, and these are joined pairwise, like the values of a map.
  */
 
-import { type CausalContext, emptyContext, hasSeen, subtractContexts } from '../../../clocks/causal-context'
+import { type CausalContext, emptyContext, subtractContexts } from '../../../clocks/causal-context'
 import { compareDots, type Dot } from '../../../clocks/dot'
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { countReplicas } from '../../../clocks/replica-map'
-import { countLeading } from '../../../core/collections/search'
-import type { Gap, Seen } from '../../contract'
+import type { VersionVector } from '../../../clocks/version-vector'
+import { countLeading, spliced } from '../../../core/collections/search'
+import type { AnyCrdt, Gap, Seen } from '../../contract'
+import { mapItems } from '../arrays'
 import { type ElementRules, mayLose, type PatchCollector } from '../content'
-import { type Editor, edit, finish, flush, isFound, runsOf } from '../editor'
-import { isPlaced } from '../integrate'
-import { indexPendingDeletes, withPending } from '../pending'
-import { revivalAt } from '../revival'
+import { dotIn, dotsOfPieces, hasDot } from '../dots'
+import { type Editor, edit, finish, flush, isFound, withPending } from '../editor'
+import { indexPendingDeletes } from '../pending'
+import type { Revivals } from '../revival'
+import { joinRevivals, revivalAt, revocationIn, sameRevivals } from '../revival'
 import { revive } from '../revive'
-import { findRun } from '../run-index'
-import { type Content, makeSpan, type Span } from '../span'
-import { eachSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
-import { goneOf, type Patch, type Pending, type SequenceState } from '../state'
-import { dotsOfPieces, patchesWithin } from '../tombstones'
-import { mapChildren } from './list-revivals'
+import { type Span, withContent } from '../span'
+import type { Path } from '../span-tree'
+import { eachLiveSpan, isEmptyTree, seekElement, spanAt, splice } from '../span-tree'
+import { goneOf, type Patch, type Pending, pathTo } from '../state'
+import { patchesWithin } from '../tombstones'
+import type { ListState } from './list-edit'
+import type { Items } from './list-view'
+
+/** The rules for one type of child. The functions of this file are its methods. */
+export interface ChildRules extends ElementRules<Items> {
+  readonly child: AnyCrdt
+  join(a: unknown, b: unknown, seenByA: Seen, seenByB: Seen): unknown
+}
 
 /** Returns where the patch of an element is, or would be. */
 function indexOfPatch(patches: readonly Patch[], dot: Dot): number {
   return countLeading(patches, patch => compareDots(patch, dot) < 0)
 }
 
-function patchOf(patches: readonly Patch[], id: ReplicaId, counter: number): Patch | undefined {
-  const found = patches[indexOfPatch(patches, { id, counter })]
-  return found !== undefined && found.id === id && found.counter === counter ? found : undefined
+function findPatch(patches: readonly Patch[], dot: Dot): Patch | undefined {
+  const found = patches[indexOfPatch(patches, dot)]
+  return found && compareDots(found, dot) === 0 ? found : undefined
+}
+
+/** Maps the children of a span. Returns null for tombstones, and if none changes. */
+function mapSpan(span: Span<Items>, change: (child: unknown, index: number) => unknown): Span<Items> | null {
+  const content = span.isLive ? mapItems(span.content as Items, change) : span.content
+  return content === span.content ? null : withContent(span, content)
+}
+
+/** Replaces the children of the path's span. */
+function putContent(path: Path<Items>, content: Items): void {
+  splice(path, path.at[path.depth] as number, 1, withContent(spanAt(path), content), null, null, 0)
 }
 
 /** Fast path for the usual delta, which only edits elements in the tree. Returns null for any other. O(log n) each. */
-export function joinEdits<C extends Content>(
-  this: ElementRules<C>,
-  a: SequenceState<C>,
-  b: SequenceState<C>,
+export function joinEdits(
+  this: ChildRules,
+  a: ListState,
+  b: ListState,
   seenByA: Seen,
   seenByB: Seen,
   owner: object | null,
-): SequenceState<C> | null {
+): ListState | null {
   const { patches, pieces, lost, dropped } = b.pending
   const isPlain =
     patches.length > 0 && countReplicas(b.writerLogs) + pieces.length + lost.ids.length + dropped.ids.length === 0
   if (!isPlain || !isEmptyTree(b.root) || b.floor.ids.length > 0 || mayLose(seenByB, seenByA)) return null
   const editor = edit(a, owner)
   for (const patch of patches) if (!isFound(editor, patch)) return null
-  for (const patch of patches) this.patchPlaced(editor, patch, seenByA, seenByB)
+  for (const patch of patches) patchPlaced(this, editor, patch, seenByA, seenByB)
   return finish(editor)
 }
 
@@ -57,10 +78,10 @@ export function joinEdits<C extends Content>(
  * Joins the patches of `b` into the tree, or into the pending patches. Runs after the trees are joined, and before
  * pieces are inserted. A seen element that is neither in the tree nor in a piece was dropped, and loses its patch.
  */
-export function joinPendingPatches<C extends Content>(
-  this: ElementRules<C>,
-  editor: Editor<C>,
-  pending: Pending<C>,
+export function joinPendingPatches(
+  this: ChildRules,
+  editor: Editor<Items>,
+  pending: Pending<Items>,
   absentInA: CausalContext,
   absentInB: CausalContext,
   seenByA: Seen,
@@ -69,6 +90,7 @@ export function joinPendingPatches<C extends Content>(
   const { patches } = pending
   const own = editor.pending.patches
   if (patches.length === 0 && own.length === 0) return
+  const { bottom } = this.child
   const droppedByA = withoutPieces(absentInA, editor.pending)
   const droppedByB = withoutPieces(absentInB, pending)
   flush(editor)
@@ -78,8 +100,8 @@ export function joinPendingPatches<C extends Content>(
   let next = 0
   let isSame = true
   const keep = (old: Patch | undefined, { id, counter }: Dot, delta: unknown): void => {
-    if (delta !== (old === undefined ? this.nothing : old.delta)) isSame = false
-    if (delta !== this.nothing) parts.push([old !== undefined && old.delta === delta ? old : { id, counter, delta }])
+    if (delta !== (old === undefined ? bottom : old.delta)) isSame = false
+    if (delta !== bottom) parts.push([old !== undefined && old.delta === delta ? old : { id, counter, delta }])
   }
   /** Takes the patches up to an index that only the first version has. A delta leaves them as they are. */
   const pass = (to: number): void => {
@@ -88,19 +110,19 @@ export function joinPendingPatches<C extends Content>(
     if (!visitsAll) parts.push(passed)
     else
       for (const ours of passed)
-        if (hasSeen(droppedByB, ours.id, ours.counter)) keep(ours, ours, this.nothing)
+        if (hasDot(droppedByB, ours)) keep(ours, ours, bottom)
         else if (!mayLose(seenByB, seenByA)) keep(ours, ours, ours.delta)
-        else keep(ours, ours, this.joinPatches(ours.delta, this.nothing, seenByA, seenByB))
+        else keep(ours, ours, this.join(ours.delta, bottom, seenByA, seenByB))
   }
   for (const patch of patches) {
-    const { id, counter, delta } = patch
-    if (this.patchPlaced(editor, patch, seenByA, seenByB)) continue
-    if (hasSeen(gone, id, counter) || hasSeen(droppedByA, id, counter)) continue
+    const { delta } = patch
+    if (patchPlaced(this, editor, patch, seenByA, seenByB)) continue
+    if (hasDot(gone, patch) || hasDot(droppedByA, patch)) continue
     pass(indexOfPatch(own, patch))
-    const ours = patchOf(own, id, counter)
+    const ours = findPatch(own, patch)
     if (ours !== undefined) next++
     const isNews = ours === undefined && !mayLose(seenByA, seenByB)
-    keep(ours, patch, isNews ? delta : this.joinPatches(ours?.delta ?? this.nothing, delta, seenByA, seenByB))
+    keep(ours, patch, isNews ? delta : this.join(ours?.delta ?? bottom, delta, seenByA, seenByB))
   }
   pass(own.length)
   if (isSame) return
@@ -112,79 +134,73 @@ export function joinPendingPatches<C extends Content>(
   withPending(editor, { patches: kept })
 }
 
-function withoutPieces<C extends Content>(dots: CausalContext, { pieces }: Pending<C>): CausalContext {
+function withoutPieces(dots: CausalContext, { pieces }: Pending<Items>): CausalContext {
   return countReplicas(dots) === 0 ? dots : subtractContexts(dots, dotsOfPieces(pieces))
 }
 
-/** Removes the patches that `joinedFresh` has merged into a span. */
-export function forgetPatches<C extends Content>(editor: Editor<C>, { run, offset, length }: Span<C>): void {
-  const { patches } = editor.pending
-  if (patches.length === 0) return
-  const first = run.start + offset
-  const left = patches.filter(({ id, counter }) => id !== run.id || counter < first || counter >= first + length)
-  if (left.length < patches.length) withPending(editor, { patches: left })
+/** Removes and returns the pending patches of the elements `from … to`. */
+export function takePatches(editor: Editor<Items>, id: ReplicaId, from: number, to: number): readonly Patch[] {
+  const [taken, patches] = patchesWithin(editor.pending.patches, id, from, to)
+  if (taken.length > 0) withPending(editor, { patches })
+  return taken
 }
 
 /** Joins a span that only the tree of `b` has with the patches that `a` has for it. */
-export function joinedFresh<C extends Content>(
-  this: ElementRules<C>,
-  span: Span<C>,
+export function joinedFresh(
+  this: ChildRules,
+  span: Span<Items>,
   patches: readonly Patch[],
   seenByA: Seen,
   seenByB: Seen,
-): Span<C> {
-  const { run, offset, length, isLive, content } = span
-  if (!isLive || content === null) return span
-  let next: C | null = null
-  for (let i = 0; i < length; i++) {
-    const ours = patchOf(patches, run.id, run.start + offset + i)
-    if (ours === undefined && !mayLose(seenByA, seenByB)) continue
-    const known = this.holding(ours === undefined ? this.nothing : ours.delta)
-    const one = this.join(known, 0, content, i, 1, seenByA, seenByB) ?? known
-    if ((one as readonly unknown[])[0] === (content as readonly unknown[])[i]) continue
-    next = (next ?? (content.slice() as C)) as C
-    ;(next as unknown[])[i] = (one as readonly unknown[])[0]
-  }
-  return next === null ? span : makeSpan(run, offset, length, isLive, next)
+): Span<Items> {
+  const joined = mapSpan(span, (theirs, i) => {
+    const ours = findPatch(patches, dotIn(span, i))
+    if (!ours && !mayLose(seenByA, seenByB)) return theirs
+    return this.join(ours ? ours.delta : this.child.bottom, theirs, seenByA, seenByB)
+  })
+  return joined ?? span
 }
 
 /** Joins a span that only the tree of `a` has with empty children. Returns null if nothing changes. */
-export function joinedAbsent<C extends Content>(
-  this: ElementRules<C>,
-  span: Span<C>,
+export function joinedAbsent(
+  this: ChildRules,
+  span: Span<Items>,
   patches: readonly Patch[],
   seenByA: Seen,
   seenByB: Seen,
-): Span<C> | null {
-  const { run, offset, length, isLive } = span
-  let content = span.content
-  if (!isLive || content === null) return null
+): Span<Items> | null {
   // Elements for which `b` has a patch are joined with that later.
-  for (let i = 0; i < length; i++)
-    if (patchOf(patches, run.id, run.start + offset + i) === undefined)
-      content = this.patch(content, i, this.nothing, seenByA, seenByB)
-  return content === span.content ? null : makeSpan(run, offset, length, isLive, content)
+  return mapSpan(span, (ours, i) =>
+    findPatch(patches, dotIn(span, i)) ? ours : this.join(ours, this.child.bottom, seenByA, seenByB),
+  )
+}
+
+/** Joins a span that both trees have with the children of `b`, starting at `from`. Returns null if nothing changes. */
+export function joinedBoth(
+  this: ChildRules,
+  span: Span<Items>,
+  theirs: Items,
+  from: number,
+  seenByA: Seen,
+  seenByB: Seen,
+): Span<Items> | null {
+  return mapSpan(span, (ours, i) => this.join(ours, theirs[from + i], seenByA, seenByB))
 }
 
 /** Joins a patch into its element. Returns false if that is not in the tree. Tombstones ignore patches. */
-export function patchPlaced<C extends Content>(
-  this: ElementRules<C>,
-  editor: Editor<C>,
-  { id, counter, delta }: Patch,
-  seenByA: Seen,
-  seenByB: Seen,
-): boolean {
+function patchPlaced(rules: ChildRules, editor: Editor<Items>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean {
   const { path } = editor
-  if (!isFound(editor, { id, counter })) return false
-  const span = spanAt(path)
-  if (!span.isLive || span.content === null) return true
-  const content = this.patch(span.content, path.within, delta, seenByA, seenByB)
-  if (content !== span.content) putContent(editor, content)
+  if (!isFound(editor, patch)) return false
+  const { isLive, content } = spanAt(path)
+  if (!isLive) return true
+  const old = (content as Items)[path.within]
+  const next = rules.join(old, patch.delta, seenByA, seenByB)
+  if (next !== old) putContent(path, (content as Items).with(path.within, next))
   return true
 }
 
 /** Overwrites the children in the tree with those of a span. */
-export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<C>): void {
+export function replaceContent(editor: Editor<Items>, span: Span<Items>): void {
   const { path } = editor
   let from = 0
   while (from < span.length && seekElement(path, span.run, span.offset + from)) {
@@ -194,131 +210,114 @@ export function replaceContent<C extends Content>(editor: Editor<C>, span: Span<
     const old = now.content as readonly unknown[]
     const fresh = (span.content as readonly unknown[]).slice(from, from + length)
     // Discarding history turns restored elements into tombstones, until `revive` reevaluates them.
-    if (now.isLive) putContent(editor, [...old.slice(0, at), ...fresh, ...old.slice(at + length)] as unknown as C)
+    if (now.isLive) putContent(path, spliced(old, at, at + length, fresh))
     from += length
   }
 }
 
 /** Applies the pending patches of elements that were just inserted. */
-export function placePatches<C extends Content>(
-  this: ElementRules<C>,
-  editor: Editor<C>,
-  id: ReplicaId,
-  from: number,
-  to: number,
-): void {
-  const [waiting, patches] = patchesWithin(editor.pending.patches, id, from, to)
-  if (waiting.length === 0) return
-  withPending(editor, { patches })
+export function placePatches(this: ChildRules, editor: Editor<Items>, id: ReplicaId, from: number, to: number): void {
   // No contexts are needed: the children are still empty, and the patches of both states are already joined.
-  for (const patch of waiting) this.patchPlaced(editor, patch, emptyContext(), emptyContext())
+  for (const patch of takePatches(editor, id, from, to))
+    patchPlaced(this, editor, patch, emptyContext(), emptyContext())
 }
 
 /** Saves the children of a span that leaves the tree as patches. */
-export function keepAsPatches<C extends Content>(this: ElementRules<C>, span: Span<C>, patches: Patch[]): void {
-  const { run, offset, isLive, content } = span
-  if (isLive)
-    (content as readonly unknown[]).forEach((delta, i) => {
-      if (delta !== this.nothing) patches.push({ id: run.id, counter: run.start + offset + i, delta })
+export function keepAsPatches(this: ChildRules, span: Span<Items>, patches: Patch[]): void {
+  if (span.isLive)
+    (span.content as Items).forEach((delta, i) => {
+      if (delta !== this.child.bottom) patches.push({ ...dotIn(span, i), delta })
     })
 }
 
-/** Maps the content of all visible and restored elements. Returns `state` itself if nothing changes. O(n). */
-export function mapElements<C extends Content>(state: SequenceState<C>, change: (content: C) => C): SequenceState<C> {
-  const changed: Span<C>[] = []
-  eachSpan(state.root, span => {
-    const { run, offset, length, isLive, content } = span
-    if (!isLive || content === null) return
-    const next = change(content)
-    if (next !== content) changed.push(makeSpan(run, offset, length, isLive, next))
-  })
+/** Maps the children of all visible and restored elements. Returns `state` itself if none changes. O(n). */
+export function mapStates(state: ListState, change: (child: unknown) => unknown): ListState {
   const editor = edit(state, null)
-  for (const span of changed) replaceContent(editor, span)
-  return revive(finish(editor), mapChildren(state.revivals, change))
-}
-
-function putContent<C extends Content>({ path }: Editor<C>, content: C): void {
-  const { run, offset, length, isLive } = spanAt(path)
-  splice(path, path.at[path.depth] as number, 1, makeSpan(run, offset, length, isLive, content), null, null, 0)
+  eachLiveSpan(state.root, span => {
+    const changed = mapSpan(span, change)
+    if (changed) replaceContent(editor, changed)
+  })
+  return revive(
+    finish(editor),
+    mapChildren(state.revivals, children => mapItems(children, change)),
+  )
 }
 
 /** Collects the deltas that turn the children of `older` into those of `newer`. */
-export function patchesSince<C extends Content>(
-  this: ElementRules<C>,
-  newer: SequenceState<C>,
-  older: SequenceState<C>,
-  gap: Gap,
-): PatchCollector<C> {
+export function patchesSince(this: ChildRules, newer: ListState, older: ListState, gap: Gap): PatchCollector<Items> {
   const patches: Patch[] = []
-  const goneThere = goneOf(older)
-  const placed = (a: Span<C>, from: number, b: Span<C> | null, bFrom: number, length: number): void => {
-    if (!a.isLive || a.content === null) return
-    for (let i = 0; i < length; i++) {
-      const counter = a.run.start + a.offset + from + i
-      if (b === null && hasSeen(goneThere, a.run.id, counter)) continue
-      const waits = b !== null ? undefined : patchOf(older.pending.patches, a.run.id, counter)
-      const known = b !== null ? b.content : waits === undefined ? null : this.holding(waits.delta)
-      const delta = this.since(a.content, from + i, known, b === null ? 0 : bFrom + i, gap)
-      if (delta !== undefined) patches.push({ id: a.run.id, counter, delta })
-    }
+  const { child } = this
+  const [deletedInNewer, deletedInOlder] = [goneOf(newer), goneOf(older)]
+  const pendingIn = ({ pending }: ListState, dot: Dot): unknown => {
+    const patch = findPatch(pending.patches, dot)
+    return patch ? patch.delta : child.bottom
   }
-  const gone = goneOf(newer)
-  const told = new Set<Patch>()
-  const unplaced = (span: Span<C>, from: number, to: number): void => {
-    if (!span.isLive || span.content === null) return
-    for (let i = from; i < to; i++) {
-      const { id } = span.run
-      const counter = span.run.start + span.offset + i
-      if (hasSeen(gone, id, counter)) continue
-      const found = patchOf(newer.pending.patches, id, counter)
-      if (found !== undefined) told.add(found)
-      const delta = this.since(this.holding(found?.delta ?? this.nothing), 0, span.content, i, gap)
-      if (delta !== undefined) patches.push({ id, counter, delta })
-    }
+  const compare = ({ id, counter }: Dot, ours: unknown, theirs: unknown): void => {
+    const delta: unknown = child.since(ours, theirs, gap)
+    if (delta !== child.bottom) patches.push({ id, counter, delta })
   }
-
-  const finish = () =>
-    patches
-      .concat(pendingPatches(newer, older, gap, this, told))
-      .filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch))
-      .sort(compareDots)
-  return { placed, unplaced, finish }
+  // For an element that is missing from one tree. If that version has deleted it, a patch would be ignored.
+  const onlyInNewer = (dot: Dot, ours: unknown): void => {
+    if (!hasDot(deletedInOlder, dot)) compare(dot, ours, pendingIn(older, dot))
+  }
+  const onlyInOlder = (dot: Dot, theirs: unknown): void => {
+    if (!hasDot(deletedInNewer, dot)) compare(dot, pendingIn(newer, dot), theirs)
+  }
+  return {
+    placed(a, from, b, bFrom, length) {
+      for (let i = 0; a.isLive && i < length; i++) {
+        const ours = (a.content as Items)[from + i]
+        if (b) compare(dotIn(a, from + i), ours, (b.content as Items)[bFrom + i])
+        else onlyInNewer(dotIn(a, from + i), ours)
+      }
+    },
+    unplaced(span, from, to) {
+      for (let i = from; span.isLive && i < to; i++) onlyInOlder(dotIn(span, i), (span.content as Items)[i])
+    },
+    finish() {
+      // The walk has not visited the elements that are in neither tree.
+      for (const ours of newer.pending.patches) if (!pathTo(older, ours)) onlyInNewer(ours, ours.delta)
+      for (const theirs of older.pending.patches)
+        if (!findPatch(newer.pending.patches, theirs) && !pathTo(newer, theirs)) onlyInOlder(theirs, theirs.delta)
+      return patches
+        .filter(patch => !revivalAt(newer.revivals, patch) && !revivalAt(older.revivals, patch))
+        .sort(compareDots)
+    },
+  }
 }
 
-function isHere<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
-  return isPlaced(editor, findRun(runsOf(editor, id), counter), counter)
+// A tombstone ignores edits, so replicas disagree about its child. An undo therefore copies the child into its own
+// record (a revocation, see `revival.ts`), and later edits go there. The tree only mirrors the visible child.
+
+/** Maps the child of each revocation. Returns `revivals` itself if none changes. */
+function mapChildren(
+  revivals: Revivals<Items>,
+  change: (child: Items, element: Dot, revocation: Dot) => Items,
+): Revivals<Items> {
+  const next = revivals.map(revival => ({
+    ...revival,
+    revocations: revival.revocations.map(each => ({ ...each, child: each.child && change(each.child, revival, each) })),
+  }))
+  return sameRevivals(next, revivals) ? revivals : next
 }
 
-/** Returns the deltas for elements that are in neither tree, except those in `told`. */
-function pendingPatches<C extends Content>(
-  newer: SequenceState<C>,
-  older: SequenceState<C>,
-  gap: Gap,
-  rules: ElementRules<C>,
-  told: ReadonlySet<Patch>,
-): Patch[] {
-  const lacking: Patch[] = []
-  const compare = ({ id, counter }: Dot, ours: Patch | undefined, theirs: Patch | undefined): void => {
-    const held = (patch: Patch | undefined): C => rules.holding(patch === undefined ? rules.nothing : patch.delta)
-    const delta = rules.since(held(ours), 0, held(theirs), 0, gap)
-    if (delta !== undefined) lacking.push({ id, counter, delta })
-  }
-  if (newer.pending.patches.length > 0) {
-    const reader = edit(older, null)
-    const goneThere = goneOf(older)
-    for (const ours of newer.pending.patches) {
-      const { id, counter } = ours
-      // The receiver would ignore a patch for an element that it has deleted.
-      if (told.has(ours) || hasSeen(goneThere, id, counter) || isHere(reader, ours)) continue
-      compare(ours, ours, patchOf(older.pending.patches, id, counter))
-    }
-  }
-  const gone = older.pending.patches.length === 0 ? emptyContext() : goneOf(newer)
-  const editor = edit(newer, null)
-  for (const theirs of older.pending.patches) {
-    const { id, counter } = theirs
-    if (patchOf(newer.pending.patches, id, counter) !== undefined || hasSeen(gone, id, counter)) continue
-    if (!isHere(editor, theirs)) compare(theirs, undefined, theirs)
-  }
-  return lacking
+/** Joins revivals. A missing revocation counts as one with an empty child. */
+export function joinRevivedChildren(
+  this: ChildRules,
+  a: Revivals<Items>,
+  b: Revivals<Items>,
+  floor: VersionVector,
+  seenByA: Seen,
+  seenByB: Seen,
+): Revivals<Items> {
+  const join = (ours: Items, [theirs]: Items): Items =>
+    mapItems(ours, child => this.join(child, theirs, seenByA, seenByB))
+  const alone = (side: Revivals<Items>, other: Revivals<Items>, change: (child: Items) => Items): Revivals<Items> =>
+    mapChildren(side, (child, element, dot) => (revocationIn(revivalAt(other, element), dot) ? child : change(child)))
+  return joinRevivals(
+    mayLose(seenByB, seenByA) ? alone(a, b, child => join(child, this.blank(1))) : a,
+    mayLose(seenByA, seenByB) ? alone(b, a, child => join(this.blank(1), child)) : b,
+    floor,
+    join,
+  )
 }

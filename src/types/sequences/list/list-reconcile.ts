@@ -17,18 +17,14 @@ import { type Entry, matchRows } from './list-match'
 import { rangesOf } from './list-ranges'
 import { heldAtIndex, type Items } from './list-view'
 
-export interface ChildType {
-  readonly child: AnyCrdt
-  readonly facetsOf: FacetsOf
-  readonly view: (root: Node<Items>) => Items
-}
-
 /** Edits the list so that its view becomes `next`. O(n log n) for n items in ranges. */
 export function reconcileChildren(
   scope: Scope<ListState>,
   next: unknown,
   keyOf: KeyOf,
-  { child, facetsOf, view }: ChildType,
+  child: AnyCrdt,
+  facetsOf: FacetsOf,
+  view: (root: Node<Items>) => Items,
 ): void {
   if (!Array.isArray(next)) refuse('an array', next)
   const { root } = scope.read()

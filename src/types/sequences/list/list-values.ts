@@ -12,7 +12,8 @@ import { replacements } from '../myers'
 import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
 import { restoreSequence } from '../undo'
-import { checkIndex, checkRange, deleteItems, insertItems, type ListState } from './list-edit'
+import type { Extending } from './list-edit'
+import { checkIndex, deleteItems, insertItems, type ListState, listMethods } from './list-edit'
 import { joined, rangesOf } from './list-ranges'
 import { type Items, listView } from './list-view'
 
@@ -44,7 +45,7 @@ export function listOfValues<V>(): List<V> {
     children: [],
     cutting: listCutting,
     view: state => viewValues(state.root) as readonly V[],
-    edit: scope => editOf(scope) as unknown as ListEdit<V>,
+    edit: scope => ({ __proto__: methods, scope }) as unknown as ListEdit<V>,
     facets: { reconcile: reconcileValues, inverse: restoreSequence, why: whySequence },
   }
 }
@@ -54,15 +55,9 @@ const viewValues = /* @__PURE__ */ listView(
   values => values,
 )
 
-/** The methods are on a shared prototype, because an edit object is created for every change. */
-interface OpenList extends ListEdit<unknown> {
-  readonly scope: Scope<ListState>
-}
-
-const methods: ListEdit<unknown> & ThisType<OpenList> = {
-  get length() {
-    return this.scope.peek().root.visible
-  },
+/** A shared prototype, because an edit object is created for every change. */
+const methods: Extending<typeof listMethods, ListEdit<unknown>, { readonly scope: Scope<ListState> }> = {
+  __proto__: listMethods,
   insert(index, ...values) {
     checkIndex('insert', index, this.length)
     insertValues(this.scope, index, values)
@@ -70,27 +65,12 @@ const methods: ListEdit<unknown> & ThisType<OpenList> = {
   push(...values) {
     insertValues(this.scope, this.length, values)
   },
-  delete(index, count = 1) {
-    checkRange('delete', index, count, this.length)
-    deleteItems(this.scope, index, count)
-  },
   set(index, value) {
     checkIndex('set', index, this.length - 1)
     const checked = checkValue(value)
     deleteItems(this.scope, index, 1)
     insertItems(this.scope, index, [checked])
   },
-  clear() {
-    deleteItems(this.scope, 0, this.length)
-  },
-}
-
-function editOf(scope: Scope<ListState>): ListEdit<unknown> {
-  const open: { readonly __proto__: ListEdit<unknown>; readonly scope: Scope<ListState> } = {
-    __proto__: methods,
-    scope,
-  }
-  return open as unknown as ListEdit<unknown>
 }
 
 function insertValues(scope: Scope<ListState>, index: number, values: Items): void {

@@ -7,23 +7,14 @@ import { type Attached, attached } from '../../../core/base/attached'
 import { memoByIdentity } from '../../../core/base/memo'
 import { lazyArray, tagKey } from '../../../core/collections/lazy-array'
 import type { AnyCrdt } from '../../contract'
-import type { Span } from '../span'
-import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
+import { eachLiveSpan, itemAtPath, mapVisible, type Node, pathAt } from '../span-tree'
 
 /** The contents of a list's elements. */
 export type Items = readonly unknown[]
 
 /** Returns the content of the element at an index. O(log n). */
 export function heldAtIndex(root: Node<Items>, index: number): unknown {
-  const path = pathIn(root, null)
-  seekIndex(path, index)
-  return (spanAt(path).content as Items)[path.within]
-}
-
-/** Visits the visible spans in order. Skips subtrees of tombstones, so a short list with a long history is cheap. */
-export function eachLiveSpan(node: Node<Items>, visit: (span: Span<Items>) => void): void {
-  for (const kid of node.kids) if (kid.visible > 0) eachLiveSpan(kid, visit)
-  for (const span of node.spans) if (span.isLive) visit(span)
+  return itemAtPath(pathAt(root, index))
 }
 
 /** For the value of a movable list, a function that returns the keys of its elements. */
@@ -32,12 +23,7 @@ export const keysOfValue: Attached<Items, () => readonly string[]> = /* @__PURE_
 /** Returns the ids of the elements if an array is the value of a list, in any version or replica. O(n). */
 export function idsOf(value: Items): readonly string[] | undefined {
   const root = (value as { [tagKey]?: Node<Items> })[tagKey]
-  if (root === undefined) return keysOfValue.get(value)?.()
-  const ids: string[] = []
-  eachLiveSpan(root, ({ run, offset, length }) => {
-    for (let i = 0; i < length; i++) ids.push(dotText({ id: run.id, counter: run.start + offset + i }))
-  })
-  return ids
+  return root ? mapVisible(root, dotText) : keysOfValue.get(value)?.()
 }
 
 /**

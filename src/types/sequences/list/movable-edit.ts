@@ -12,8 +12,8 @@ import type { ProductState } from '../../product'
 import { contentOf, deletionMarks, editing } from '../../row-marks'
 import { type Deletion, deletionOf } from '../delete-log'
 import { edit, insertAt, insertBehind, isFound } from '../editor'
-import { dotAtPath, pathIn, seekIndex, spanAt } from '../span-tree'
-import { deleteDelta, insertDelta, makePiece } from '../state'
+import { dotAtPath, itemAtPath, pathAt } from '../span-tree'
+import { deleteDelta, insertDelta, resizedPiece } from '../state'
 import { elementIndex, slotIndexAt } from './movable-index'
 import {
   elementsOf,
@@ -35,9 +35,8 @@ export interface MovableScope {
 
 /** Returns the key of the element at a valid index. */
 export function keyAt(state: MovableListState, index: number): string {
-  const path = pathIn(slotsOf(state).root, null)
-  seekIndex(path, slotIndexAt(state, index))
-  return keyOfSlot((spanAt(path).content as readonly unknown[])[path.within], dotAtPath(path))
+  const path = pathAt(slotsOf(state).root, slotIndexAt(state, index))
+  return keyOfSlot(itemAtPath(path), dotAtPath(path))
 }
 
 /** The keys of `count` elements from an index on. O(count · log n), and at most O(n). */
@@ -128,22 +127,22 @@ export function rowScope({ scope, parts }: MovableScope, key: string): Scope<Pro
   return scopeAt(scope, { key, parts }, rowAt, rowDelta)
 }
 
-/** Returns the scope of an element's content. */
-export function heldScope(of: MovableScope, key: string): Scope<unknown> {
-  return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
-}
-
-interface HeldPlace {
+interface RowRef {
   readonly key: string
   readonly parts: MovableParts
 }
 
-function rowAt(state: MovableListState, { key, parts }: HeldPlace): ProductState {
-  return champGet(elementsOf(state), key) ?? parts.element.bottom
-}
+// Not closures, because a scope is created for every edit.
+const rowAt = (state: MovableListState, ref: RowRef): ProductState =>
+  champGet(elementsOf(state), ref.key) ?? ref.parts.element.bottom
+const rowDelta = (delta: ProductState, ref: RowRef): MovableListState => [
+  ref.parts.slots.bottom,
+  champSingle(ref.key, delta),
+]
 
-function rowDelta(delta: ProductState, { key, parts }: HeldPlace): MovableListState {
-  return [parts.slots.bottom, champSingle(key, delta)]
+/** Returns the scope of an element's content. */
+export function heldScope(of: MovableScope, key: string): Scope<unknown> {
+  return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
 }
 
 /** The left neighbour of new slots: exactly a slot, or the tombstones that follow an element's key or the start. */
@@ -156,11 +155,11 @@ function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number,
   const first = held.slice(0, 1)
   const behind = typeof left === 'string' ? placeOf(champGet(elementsOf(state), left)) : undefined
   // Only the parent of the first slot is needed, so the editor is discarded.
-  const { parentId, parentCounter, side } =
+  const piece =
     typeof left === 'object' && isFound(editor, left)
       ? insertBehind(editor, writer, counter, first)
       : insertAt(editor, writer, counter, slotIndexAt(state, behind ? elementIndex(state, behind) + 1 : 0), first)
-  return insertDelta<readonly unknown[]>(makePiece(writer, counter, held.length, parentId, parentCounter, side, held))
+  return insertDelta<readonly unknown[]>(resizedPiece(piece, held.length, held))
 }
 
 /** Creates the deletions for sorted slots. Consecutive slots share one dot. */

@@ -2,13 +2,15 @@
 
 import { valuesEqual } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
-import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Scope } from '../../contract'
+import type { Contribution, Explanation, Facets, FacetsOf, KeyOf } from '../../contract'
 import { contribution, isLive, removeLive } from '../../dot-fun'
 import { keepingNames } from '../../facets-rows'
 import { reconcilePart, refuse } from '../../plain'
 import { isCreated, isPresent, marksOf } from '../../row-marks'
+import { isIndex } from '../arrays'
 import { matchRows } from './list-match'
 import { joined, rangesOf } from './list-ranges'
+import type { Items } from './list-view'
 import { idsOf } from './list-view'
 import {
   deleteKeys,
@@ -27,28 +29,18 @@ import { undoMovable } from './movable-undo'
 
 export function movableFacets(
   parts: MovableParts,
-  view: ElementType['view'],
+  view: (state: MovableListState) => Items,
   isPlain: boolean,
   facetsOf: FacetsOf,
 ): Facets<MovableListState> {
   const facets: Facets<unknown> = facetsOf(parts.child)
   return {
-    reconcile: (scope, next, keyOf) => reconcileMovable({ parts, view, facets, isPlain }, scope, next, keyOf),
+    reconcile: (scope, next, keyOf) => reconcileMovable({ scope, parts }, view, facets, isPlain, next, keyOf),
     inverse: (scope, before, after, restored) =>
-      undoMovable(
-        {
-          scope,
-          parts,
-          child: parts.child,
-          facetsOf,
-          restored: parts.rule ? keepingNames(restored) : restored,
-          before,
-        },
-        after,
-      ),
+      undoMovable({ scope, parts }, facetsOf, before, after, parts.rule ? keepingNames(restored) : restored),
     why: state => whyMovable(facets, state),
     part(state, step) {
-      if (typeof step !== 'number' || !Number.isInteger(step) || step < 0 || step >= lengthOf(state)) return undefined
+      if (!isIndex(step, lengthOf(state) - 1)) return undefined
       return [parts.child, champGet(elementsOf(state), keyAt(state, step))?.[2]]
     },
   }
@@ -70,22 +62,16 @@ function whyMovable(facets: Facets<unknown>, state: MovableListState): Explanati
   return { winners, losers }
 }
 
-interface ElementType {
-  readonly parts: MovableParts
-  readonly view: (state: MovableListState) => readonly unknown[]
-  /** The facets of an element's content. */
-  readonly facets: Facets<unknown>
-  /** True if that is a plain value. */
-  readonly isPlain: boolean
-}
-
 /** Edits the list so that its view becomes `next`, with as few moves as possible. O(n log n) for n items in ranges. */
 function reconcileMovable(
-  { parts, view, facets, isPlain }: ElementType,
-  scope: Scope<MovableListState>,
+  of: MovableScope,
+  view: (state: MovableListState) => Items,
+  facets: Facets<unknown>,
+  isPlain: boolean,
   next: unknown,
   keyOf: KeyOf,
 ): void {
+  const { scope, parts } = of
   if (!Array.isArray(next)) refuse('an array', next)
   const state = scope.read()
   const now = view(state)
@@ -96,7 +82,6 @@ function reconcileMovable(
   const keys = new Map(old.map((entry, i) => [entry.match, oldKeys[i] as string]))
   const lefts = ranges.map(({ at }) => keyBefore(state, at))
   const ids = parts.rule === 'keep' ? idsOf(next) : undefined
-  const of: MovableScope = { scope, parts }
   deleteKeys(
     of,
     oldKeys.filter((_, i) => !old[i]?.match),

@@ -13,8 +13,8 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { unsharedItems } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
-import { edit, isFound } from '../editor'
-import { indexAtPath, spanAt } from '../span-tree'
+import { indexAtPath } from '../span-tree'
+import { pathTo, visiblePathTo } from '../state'
 import { elementsOf, type MovableListState, placeOf, positionOf, type Slots, slotsOf } from './movable-state'
 
 type Sorted = BTree<Dot, null>
@@ -36,8 +36,8 @@ const unsortedMax = 64
 
 /** Returns the index of a slot among the live slots, including hidden ones, or -1. */
 export function slotIndex(state: MovableListState, slot: Dot): number {
-  const editor = edit(slotsOf(state), null)
-  return isFound(editor, slot) && spanAt(editor.path).isLive ? indexAtPath(editor.path) : -1
+  const path = visiblePathTo(slotsOf(state), slot)
+  return path ? indexAtPath(path) : -1
 }
 
 function countBefore(state: MovableListState, sorted: Sorted, index: number): number {
@@ -93,7 +93,7 @@ export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
 
 /** Returns true if slots that were placed are pending again, because a compaction has taken their parent away. */
 function losesParents(before: Slots, after: Slots): boolean {
-  return unsharedItems(before.pending.pieces, after.pending.pieces).some(piece => isFound(edit(before, null), piece))
+  return unsharedItems(before.pending.pieces, after.pending.pieces).some(piece => pathTo(before, piece))
 }
 
 export function lengthOf(state: MovableListState): number {

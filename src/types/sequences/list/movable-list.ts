@@ -16,6 +16,7 @@ import {
 } from '../../contract'
 import { dotEntry } from '../../dot-fun'
 import { lwwRegister } from '../../lww-register'
+import type { Extending } from './list-edit'
 import { checkIndex, checkRange } from './list-edit'
 import {
   deleteKeys,
@@ -162,47 +163,38 @@ const methods: MovableEdit & ThisType<Open> = {
   },
 }
 
-const valueMethods: MovableListEdit<unknown> & ThisType<Open & MovableListEdit<unknown>> = /* @__PURE__ */ withMethods(
-  methods,
-  {
-    insert(index: number, ...values: unknown[]) {
-      checkIndex('insert', index, this.length)
-      const { writer, stamp } = this.scope
-      const checked = values.map(value => checkValue(value))
-      if (checked.length === 0) return
-      const held = (counter: number, i: number) => [dotEntry(writer, counter, stamp, checked[i])]
-      insertBehindKey(this, keyBefore(this.scope.peek(), index), checked.length, held)
-    },
-    push(...values: unknown[]) {
-      this.insert(this.length, ...values)
-    },
-    set(index: number, value: unknown) {
-      const edit = childAt(this, 'set', index) as { set(value: unknown): void }
-      edit.set(value)
-    },
+const valueMethods: Extending<MovableEdit, MovableListEdit<unknown>, Open> = {
+  __proto__: methods,
+  insert(index: number, ...values: unknown[]) {
+    checkIndex('insert', index, this.length)
+    const { writer, stamp } = this.scope
+    const checked = values.map(value => checkValue(value))
+    if (checked.length === 0) return
+    const held = (counter: number, i: number) => [dotEntry(writer, counter, stamp, checked[i])]
+    insertBehindKey(this, keyBefore(this.scope.peek(), index), checked.length, held)
   },
-)
+  push(...values: unknown[]) {
+    this.insert(this.length, ...values)
+  },
+  set(index: number, value: unknown) {
+    const edit = childAt(this, 'set', index) as { set(value: unknown): void }
+    edit.set(value)
+  },
+}
 
-const childMethods: MovableListOfEdit<unknown> & ThisType<Open & MovableListOfEdit<unknown>> =
-  /* @__PURE__ */ withMethods(methods, {
-    insert(index: number) {
-      checkIndex('insert', index, this.length)
-      const [key] = insertBehindKey(this, keyBefore(this.scope.peek(), index), 1, () => this.parts.child.bottom)
-      return this.parts.child.edit(heldScope(this, key as string)) as unknown
-    },
-    push() {
-      return this.insert(this.length)
-    },
-    at(index: number) {
-      return childAt(this, 'at', index)
-    },
-  })
-
-function withMethods<Base extends object, More extends object>(
-  base: Base,
-  more: More & ThisType<Open & More>,
-): Base & More {
-  return Object.create(base, Object.getOwnPropertyDescriptors(more)) as Base & More
+const childMethods: Extending<MovableEdit, MovableListOfEdit<unknown>, Open> = {
+  __proto__: methods,
+  insert(index: number) {
+    checkIndex('insert', index, this.length)
+    const [key] = insertBehindKey(this, keyBefore(this.scope.peek(), index), 1, () => this.parts.child.bottom)
+    return this.parts.child.edit(heldScope(this, key as string)) as unknown
+  },
+  push() {
+    return this.insert(this.length)
+  },
+  at(index: number) {
+    return childAt(this, 'at', index)
+  },
 }
 
 function childAt(open: Open, what: string, index: number): unknown {

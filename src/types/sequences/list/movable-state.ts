@@ -7,6 +7,7 @@
  * Invariant: a slot is live exactly while a position refers to it. So the hidden slots follow from the elements alone.
  * An element that is deleted under `onConflict` keeps its position until compaction, so its slot is hidden too.
  */
+
 import { addRange, type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { type Dot, dotText } from '../../../clocks/dot'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
@@ -16,13 +17,14 @@ import { type DotEntry, type DotFun, dotFunType, emptyDotFun, isLive, latestEntr
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-map'
 import { type ProductParts, type ProductState, productParts } from '../../product'
 import { isCreated, isExpired, isPresent, marksType } from '../../row-marks'
+import { sameItems } from '../arrays'
 import { valueContent } from '../content'
+import { isSettled } from '../dots'
 import { edit, finish } from '../editor'
 import { type SequenceParts, sequenceParts } from '../sequence-parts'
-import { isSettled } from '../settled'
+import { mapVisible } from '../span-tree'
 import type { SequenceState } from '../state'
 import { markAllDeleted } from '../tombstones'
-import { eachLiveSpan } from './list-view'
 
 /** Each slot contains its element's key. An element's first slot contains '', because its dot is the key. */
 export type Slots = SequenceState<readonly unknown[]>
@@ -94,17 +96,11 @@ export function keyOfSlot(held: unknown, slot: Dot): string {
 /** Returns the keys of the visible elements in order. O(n). */
 export function keysInOrder(state: MovableListState): string[] {
   const elements = elementsOf(state)
-  const keys: string[] = []
-  eachLiveSpan(slotsOf(state).root, ({ run, offset, length, content }) => {
-    if (content === null) return
-    for (let i = 0; i < length; i++) {
-      const counter = run.start + offset + i
-      const key = keyOfSlot(content[i], { id: run.id, counter })
-      const place = placeOf(champGet(elements, key))
-      if (place?.counter === counter && place.id === run.id) keys.push(key)
-    }
+  return mapVisible(slotsOf(state).root, (slot, held) => {
+    const key = keyOfSlot(held, slot)
+    const winner = placeOf(champGet(elements, key))
+    return winner?.counter === slot.counter && winner.id === slot.id ? key : undefined
   })
-  return keys
 }
 
 /**
@@ -129,7 +125,7 @@ function withoutLosers(
     const kept = position.filter(entry => !losers.includes(entry))
     const rest = isOver ? element.join(part, element.clear(part), horizon, emptyContext(), null) : part
     const next = rest.with(1, kept.length === 0 ? emptyDotFun() : kept)
-    const isNothing = next.every((held, i) => held === element.bottom[i])
+    const isNothing = sameItems(next, element.bottom)
     elements = champUpdate(elements, key, () => (isNothing ? undefined : next))
   })
   if (elements === elementsOf(state)) return state

@@ -8,6 +8,7 @@
 import type { Dot } from '../../../clocks/dot'
 import type { Json } from '../../../codec/value'
 import type { Scope } from '../../contract'
+import { isIndex } from '../arrays'
 import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { contestOf, layoutOf, probeOf } from './mark-layout'
@@ -29,7 +30,7 @@ interface MarkedGap {
 /** Describes the gap at an index. Returns undefined if marks make no difference there, or the index is out of range. */
 export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap | undefined {
   const [{ root }, { size }] = scope.peek()
-  if (size === 0 || !Number.isInteger(index) || index < 0 || index > root.visible) return undefined
+  if (size === 0 || !isIndex(index, root.visible)) return undefined
   const path = pathIn(root, null)
   if (!seekGap(path, index) || spanAt(path).isLive) return undefined
   const last = dotAtPath(path)

@@ -9,13 +9,17 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { countLeading } from '../../../core/collections/search'
 import { itemsOf, replaceItems, type Sorted } from '../../../core/collections/sorted'
 import { isLive } from '../../dot-fun'
+import { pushTo } from '../arrays'
+import type { Elements } from '../dots'
 import { overlapping } from '../pending'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
+import type { Path } from '../span-tree'
+import { spanAt } from '../span-tree'
 import type { WriterLog } from '../state'
+import { pathTo } from '../state'
 import type { TextState } from '../text/text'
-import type { Elements } from '../tombstones'
-import { adopter, walkPair } from '../walk'
+import { walkPair } from '../walk'
 import {
   type Anchored,
   type Boundary,
@@ -28,8 +32,8 @@ import {
 } from './boundary-tree'
 import { isInForce, type Referrers, withReferrer } from './mark-labels'
 import { type Anchor, compareRanks, endedBy, type MarkEntry, type MarkOp, opAt, opsOf } from './mark-op'
-import { type Located, locate } from './mark-range'
-import { indexMarks, placesOfMarks } from './mark-walk'
+import type { Extent } from './mark-walk'
+import { activeOps, extentsOf } from './mark-walk'
 import { type Cached, cached } from './rich-cache'
 import type { RichTextState } from './rich-state'
 
@@ -48,7 +52,7 @@ interface Waiting extends Elements {
 
 function waiting(text: TextState, entry: MarkEntry): Waiting {
   const { start, end } = entry.value as MarkOp
-  const { id, counter } = (start !== null && !locate(text, start) ? start : end) as Dot
+  const { id, counter } = (start !== null && !pathTo(text, start) ? start : end) as Dot
   return { id, counter, length: 1, entry }
 }
 
@@ -65,7 +69,9 @@ export function layoutOf(state: RichTextState): Layout {
  * The position of an element (side 0), or right before (-1) or after it (1), to compare with anchors that are in the
  * text.
  */
-export function probeAt({ writerLogs }: TextState, { run, offset }: Located, side: -1 | 0 | 1): Probe {
+export function probeAt({ writerLogs }: TextState, path: Path<string>, side: -1 | 0 | 1): Probe {
+  const { run, offset: start } = spanAt(path)
+  const offset = start + path.within
   return anchor => {
     if (anchor === null) return -1
     const own = findRun((getOf(writerLogs, anchor.id) as WriterLog).runs, anchor.counter) as Run
@@ -79,7 +85,7 @@ const atStart: Probe = anchor => (anchor === null ? 0 : 1)
 /** The position of an anchor, where null is the start of the text. Undefined if the text lacks its element. */
 export function probeOf(text: TextState, anchor: Anchor | null): Probe | undefined {
   if (anchor === null) return atStart
-  const element = locate(text, anchor)
+  const element = pathTo(text, anchor)
   return element && probeAt(text, element, anchor.isAfter ? 1 : -1)
 }
 
@@ -95,7 +101,7 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
   let budget = visitsPerOp * (marks.size + walk)
   const todo = new Set<MarkEntry>()
   if (older[0].root !== text.root && (tree !== null || pending.length > 0))
-    walkPair(older[0], text, adopter(older[0].writerLogs), {
+    walkPair(older[0], text, {
       onlyA() {
         budget = -1
       },
@@ -105,7 +111,6 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
         if (woken.length > 0) pending = replaceItems<Waiting>(pending, arrived, [])
         for (const { entry } of woken) todo.add(entry)
       },
-      both() {},
     })
   if (marks === older[1] && todo.size === 0 && budget >= 0) return layout
   eachDifference(older[1], marks, (_, old, now) => {
@@ -147,7 +152,7 @@ export function contestOf(entry: MarkEntry): unknown {
 /** Groups the operations that compete with each other, keeping their order. */
 export function contestsOf(entries: Iterable<MarkEntry>): Map<unknown, MarkEntry[]> {
   const contests = new Map<unknown, MarkEntry[]>()
-  for (const entry of entries) contests.get(contestOf(entry))?.push(entry) ?? contests.set(contestOf(entry), [entry])
+  for (const entry of entries) pushTo(contests, contestOf(entry), entry)
   return contests
 }
 
@@ -159,37 +164,37 @@ function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly M
 
 /** Sweeps over all anchors in document order. O(spans + m log m). */
 function built([text, marks]: RichTextState): Layout {
-  const index = indexMarks(marks)
-  const { starts, ends } = placesOfMarks(text.root, index)
+  const entries = activeOps(marks)
+  const extents = entries.map(extentsOf(text.root, entries))
   const pending: Waiting[] = []
-  const events: { readonly place: number; readonly op: number; readonly anchor: Anchor | null }[] = []
-  index.ops.forEach((entry, op) => {
+  const events: { readonly at: number; readonly op: number; readonly anchor: Anchor | null }[] = []
+  entries.forEach((entry, op) => {
     const { start, end } = entry.value as MarkOp
-    const [from, to] = [starts[op] as number, ends[op] as number]
+    const [from, to] = extents[op] as Extent
     if (Number.isNaN(from + to)) pending.push(waiting(text, entry))
-    if (from < to) events.push({ place: from, op, anchor: start })
-    if (from < to && end !== null) events.push({ place: to, op, anchor: end })
+    if (from < to) events.push({ at: from, op, anchor: start })
+    if (from < to && end !== null) events.push({ at: to, op, anchor: end })
   })
-  events.sort((a, b) => a.place - b.place)
+  events.sort((a, b) => a.at - b.at)
   // For each group, the operations that have begun, ascending by rank. Finished ones are popped lazily.
   const contests = new Map<unknown, number[]>()
   const boundaries: Boundary[] = []
   let anchored: Anchored = null
-  events.forEach(({ place, op, anchor }, i) => {
-    const key = contestOf(index.ops[op] as MarkEntry)
+  events.forEach(({ at, op, anchor }, i) => {
+    const key = contestOf(entries[op] as MarkEntry)
     const stack = contests.get(key) ?? []
-    if (place === starts[op])
+    if (at === (extents[op] as Extent)[0])
       stack.splice(
         countLeading(stack, other => other < op),
         0,
         op,
       )
-    while (stack.length > 0 && (ends[stack.at(-1) as number] as number) <= place) stack.pop()
+    while (stack.length > 0 && (extents[stack.at(-1) as number] as Extent)[1] <= at) stack.pop()
     if (stack.length === 0) contests.delete(key)
     else contests.set(key, stack)
-    anchored = withAnchored(anchored, index.ops[op] as MarkEntry, anchor)
-    if (events[i + 1]?.place === place) return
-    const winners = [...contests.values()].map(ops => index.ops[ops.at(-1) as number] as MarkEntry)
+    anchored = withAnchored(anchored, entries[op] as MarkEntry, anchor)
+    if (events[i + 1]?.at === at) return
+    const winners = [...contests.values()].map(ops => entries[ops.at(-1) as number] as MarkEntry)
     boundaries.push({ anchor, anchored, winners })
     anchored = null
   })

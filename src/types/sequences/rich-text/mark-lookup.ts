@@ -1,16 +1,16 @@
 /**
  * Reads the marks of a rich text by index, from its layout.
  */
+
 import type { Json } from '../../../codec/value'
 import { indexBeside } from '../cursor'
-import { pathIn, seekIndex } from '../span-tree'
+import { pathAt } from '../span-tree'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
 import { mergedValue, sortedRecord } from './mark-fields'
 import { layoutOf, probeAt, probeOf } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
-import { locatedAt } from './mark-range'
 import type { RichTextState } from './rich-state'
 
 /** The marks of one character, by name. */
@@ -96,7 +96,5 @@ export function indexOfAnchor(text: TextState, anchor: Anchor): number | undefin
 
 /** The position of the unit with an index. */
 export function probeOfIndex(text: TextState, index: number): Probe {
-  const path = pathIn(text.root, null)
-  seekIndex(path, index)
-  return probeAt(text, locatedAt(path), 0)
+  return probeAt(text, pathAt(text.root, index), 0)
 }

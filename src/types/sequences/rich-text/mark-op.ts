@@ -12,7 +12,7 @@ import type { Json } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
 import { champFrom } from '../../../core/collections/champ-build'
 import type { Crdt } from '../../contract'
-import { type DotEntry, type DotFun, dotFunType, isLive, readDotFun } from '../../dot-fun'
+import { type DotEntry, type DotFun, dotFunType, isLive } from '../../dot-fun'
 import { type DotMap, partsWithoutCodec } from '../../dot-map'
 
 // The format of an operation, as JSON: [dot, stamp, [name, shape, …start, …end, value]].
@@ -171,7 +171,6 @@ export function listedNames(rules: MarkRules): NameCodec {
 
 /** The dot store of operations: a part of a rich text, never a type by itself. */
 export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal'> {
-  const writeOp = ({ value }: DotEntry<MarkOp>, writer: Writer): void => writeMark(writer, value as MarkOp, names)
   const child = dotFunType<MarkOp, null, null>({
     tag: 'mark',
     view: () => null,
@@ -189,11 +188,9 @@ export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal
     view: () => null,
     edit: () => null,
     // The dot is the key, so it is written once.
-    write(writer, state) {
-      writer.dots(entriesIn(state).sort(compareDots), true, writeOp)
-    },
+    write: (writer, state) => child.write(writer, entriesIn(state).sort(compareDots)),
     read(reader) {
-      const entries = readDotFun(reader, true, () => readMark(reader, names))
+      const entries = child.read(reader)
       return champFrom(
         entries.map(entry => dotText(entry)),
         entries.map(entry => [entry]),

@@ -6,10 +6,7 @@
  * grow extends to the neighbours on both sides.
  */
 
-import type { Dot } from '../../../clocks/dot'
-import { pathTo } from '../cursor'
-import type { Run } from '../run'
-import { dotAtIndex, type Path, spanAt } from '../span-tree'
+import { dotAtIndex } from '../span-tree'
 import type { TextState } from '../text/text'
 import { type Anchor, anchorAt, type MarkRule } from './mark-op'
 
@@ -27,22 +24,4 @@ export function rangeOf(state: TextState, from: number, to: number, rule: MarkRu
     start: isSticky && isUnmark ? beside(from - 1, true) : beside(from, false),
     end: isSticky && !isUnmark ? beside(to - 1, true) : beside(to, false),
   }
-}
-
-/** The position of an element in the Fugue tree. */
-export interface Located {
-  readonly run: Run
-  readonly offset: number
-}
-
-/** Finds an element, which may be a tombstone. Returns undefined if it is not in the tree. O(log n). */
-export function locate(state: TextState, dot: Dot): Located | undefined {
-  const path = pathTo(state, dot)
-  return path && locatedAt(path)
-}
-
-/** Returns the element that a path points at. */
-export function locatedAt(path: Path<string>): Located {
-  const { run, offset } = spanAt(path)
-  return { run, offset: offset + path.within }
 }

@@ -8,72 +8,43 @@
 import { dotText } from '../../../clocks/dot'
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { countLeading } from '../../../core/collections/search'
-import type { DotEntry } from '../../dot-fun'
-import type { Content } from '../span'
+import { pushTo } from '../arrays'
 import { eachSpan, type Node } from '../span-tree'
-import { compareRanks, endedBy, type MarkOp, type MarkState, opsOf } from './mark-op'
+import type { Anchor, MarkEntry } from './mark-op'
+import { compareRanks, endedBy, type MarkState, opsOf } from './mark-op'
 
-/** An anchor of one operation. */
-export interface AnchorRef {
-  readonly counter: number
-  readonly isAfter: boolean
-  readonly isStart: boolean
-  /** The index of the operation in `MarkIndex.ops`. */
-  readonly op: number
-}
-
-/** The operations that count, ascending by rank, and their anchors by element. */
-export interface MarkIndex {
-  readonly ops: readonly DotEntry<MarkOp>[]
-  /** By writer of the element, ascending by counter. */
-  readonly anchors: ReadonlyMap<ReplicaId, readonly AnchorRef[]>
-}
-
-/** Indexes all operations, except removed overlapping marks and their removals. O(m log m). */
-export function indexMarks(state: MarkState): MarkIndex {
+/** Returns the operations ascending by rank, except removed overlapping marks and their removals. O(m log m). */
+export function activeOps(state: MarkState): MarkEntry[] {
   const all = opsOf(state)
   const ended = new Set(all.map(endedBy))
-  const ops = all.filter(entry => endedBy(entry) === undefined && !ended.has(dotText(entry))).sort(compareRanks)
-  const anchors = new Map<ReplicaId, AnchorRef[]>()
-  ops.forEach(({ value }, op) => {
-    for (const isStart of [true, false]) {
-      const anchor = isStart ? value?.start : value?.end
-      if (!anchor) continue
-      const { id, counter, isAfter } = anchor
-      const ref = { counter, isAfter, isStart, op }
-      anchors.get(id)?.push(ref) ?? anchors.set(id, [ref])
-    }
-  })
-  for (const refs of anchors.values()) refs.sort((a, b) => a.counter - b.counter)
-  return { ops, anchors }
+  return all.filter(entry => endedBy(entry) === undefined && !ended.has(dotText(entry))).sort(compareRanks)
 }
 
-/** Returns the anchors at a writer's elements `from … to`, ascending. O(log m + found). */
-function refsWithin({ anchors }: MarkIndex, id: ReplicaId, from: number, to: number): readonly AnchorRef[] {
-  const refs = anchors.get(id) ?? []
-  return refs.slice(
-    countLeading(refs, ref => ref.counter < from),
-    countLeading(refs, ref => ref.counter <= to),
-  )
+export function anchorsOf(entries: readonly MarkEntry[]): Anchor[] {
+  const anchors: Anchor[] = []
+  for (const { value } of entries) for (const anchor of [value?.start, value?.end]) if (anchor) anchors.push(anchor)
+  return anchors
 }
 
-/** The ends of each operation: `2i` is before element `i` (counting tombstones), `2i + 1` after it, NaN unknown. */
-export interface MarkPlaces {
-  readonly starts: readonly number[]
-  readonly ends: readonly number[]
-}
+/** The ends of an operation: `2i` is before element `i` (counting tombstones), `2i + 1` after it, and NaN unknown. */
+export type Extent = readonly [from: number, to: number]
 
-/** O(spans + anchors). */
-export function placesOfMarks<C extends Content>(root: Node<C>, index: MarkIndex): MarkPlaces {
-  const starts = index.ops.map(({ value }) => (value?.start === null ? -1 : Number.NaN))
-  const ends = index.ops.map(({ value }) => (value?.end === null ? Infinity : Number.NaN))
-  let place = 0
-  if (index.anchors.size > 0)
+/** Returns a lookup for the extents of these operations. O((spans + m) log m). */
+export function extentsOf(root: Node<string>, entries: readonly MarkEntry[]): (entry: MarkEntry) => Extent {
+  const byWriter = new Map<ReplicaId, Anchor[]>()
+  for (const anchor of anchorsOf(entries).sort((a, b) => a.counter - b.counter)) pushTo(byWriter, anchor.id, anchor)
+  const positions = new Map<Anchor, number>()
+  let passed = 0
+  if (byWriter.size > 0)
     eachSpan(root, ({ run, offset, length }) => {
       const first = run.start + offset
-      for (const { counter, isAfter, isStart, op } of refsWithin(index, run.id, first, first + length - 1))
-        (isStart ? starts : ends)[op] = 2 * (place + counter - first) + (isAfter ? 1 : 0)
-      place += length
+      const anchors = byWriter.get(run.id) ?? []
+      const countBelow = (counter: number): number => countLeading(anchors, anchor => anchor.counter < counter)
+      for (const anchor of anchors.slice(countBelow(first), countBelow(first + length)))
+        positions.set(anchor, 2 * (passed + anchor.counter - first) + Number(anchor.isAfter))
+      passed += length
     })
-  return { starts, ends }
+  const positionOf = (anchor: Anchor | null | undefined, edge: number): number =>
+    anchor ? (positions.get(anchor) ?? NaN) : edge
+  return ({ value }) => [positionOf(value?.start, -1), positionOf(value?.end, Infinity)]
 }

@@ -12,34 +12,30 @@ import { type Dot, dotText } from '../../../clocks/dot'
 import { champDelete } from '../../../core/collections/champ'
 import { countLeading } from '../../../core/collections/search'
 import { compactSequence } from '../compact'
-import { isSettled } from '../settled'
+import { isSettled } from '../dots'
 import { contestsOf } from './mark-layout'
 import { deletedName, endedBy, type MarkEntry, type MarkOp, type MarkState, opAt, opsOf, separator } from './mark-op'
-import { indexMarks, placesOfMarks } from './mark-walk'
+import type { Extent } from './mark-walk'
+import { activeOps, anchorsOf, extentsOf } from './mark-walk'
 import { rangeIn } from './rich-changes'
 import type { RichTextState } from './rich-state'
 
 /** Returns `state` itself if nothing is dropped. O(n + m log m) for m operations. */
 export function compactRich(state: RichTextState, horizon: CausalContext): RichTextState {
   const marks = compactMarks(state, horizon)
-  const text = compactSequence(state[0], horizon, anchoredIn(marks))
+  const text = compactSequence(state[0], horizon, anchorsOf(opsOf(marks)))
   return text === state[0] && marks === state[1] ? state : [text, marks]
-}
-
-function anchoredIn(marks: MarkState): Dot[] {
-  return opsOf(marks).flatMap(({ value }) => [value?.start, value?.end].filter(anchor => anchor != null))
 }
 
 function compactMarks([text, marks]: RichTextState, horizon: CausalContext): MarkState {
   const isStable = (op: MarkEntry): boolean => isSettled(horizon, op)
   const gone = endedMarks(marks, isStable)
-  const index = indexMarks(marks)
-  const { starts, ends } = placesOfMarks(text.root, index)
-  const places = new Map(index.ops.map((entry, op) => [entry, [starts[op], ends[op]] as Ranges[number]]))
-  const contests = contestsOf(index.ops)
+  const entries = activeOps(marks)
+  const extentOf = extentsOf(text.root, entries)
+  const contests = contestsOf(entries)
   for (const [name, ops] of contests)
     if (typeof name === 'string')
-      for (const op of idleOps(places, ops, isStable, contests.has(name + separator))) gone.push(op)
+      for (const op of idleOps(extentOf, ops, isStable, contests.has(name + separator))) gone.push(op)
   // Nobody can type into a deleted line any more.
   for (const entry of contests.get(deletedName) ?? []) {
     const range = rangeIn(text, entry)
@@ -61,7 +57,7 @@ function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot
 
 /** Returns the operations that can never apply again. `ops` share one name, and ascend by rank. */
 function idleOps(
-  places: ReadonlyMap<MarkEntry, Ranges[number]>,
+  extentOf: (entry: MarkEntry) => Extent,
   ops: readonly MarkEntry[],
   isStable: (op: MarkEntry) => boolean,
   hasNotes: boolean,
@@ -70,7 +66,7 @@ function idleOps(
   // The stable ones that no later one covers.
   const tops: Ranges = []
   for (const op of ops.toReversed()) {
-    const [from, to] = places.get(op) as Ranges[number]
+    const [from, to] = extentOf(op)
     if (!isStable(op) || Number.isNaN(from + to)) continue
     if (reach(tops, from) >= to) idle.add(op)
     else addRange(tops, from, to)
@@ -78,7 +74,7 @@ function idleOps(
   const below: Ranges = []
   for (const op of ops) {
     if (idle.has(op)) continue
-    const [from, to] = places.get(op) as Ranges[number]
+    const [from, to] = extentOf(op)
     const { start, end, value } = op.value as MarkOp
     // A note (see `mark-fields.ts`) refers to its unmark, so that must stay.
     const isFree = !hasNotes && value === null && isStable(op) && !start?.isAfter && !end?.isAfter

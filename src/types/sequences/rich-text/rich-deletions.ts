@@ -1,9 +1,9 @@
 /** Marks the lines that a change deletes from a rich document, so that concurrently typed text keeps its own line. */
-import type { Dot } from '../../../clocks/dot'
+
 import type { Json } from '../../../codec/value'
 import type { Scope } from '../../contract'
-import { indexBeside } from '../cursor'
 import { dotAtIndex, dotAtPath, pathIn, seekGap } from '../span-tree'
+import { visiblePathTo } from '../state'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
 import type { AnyStep } from '../text/text-changes'
@@ -41,7 +41,7 @@ export function markDeletedLines(
       const end = from + index + 1
       const lineFeed = dotAtIndex(old, end - 1)
       // An undo skips a line that another user has joined since, and the lines that were inserted before it.
-      if (isLineStart(old, start) && isShown(present ?? old, lineFeed))
+      if (isLineStart(old, start) && visiblePathTo(present ?? old, lineFeed))
         mark(end, (present ? behindSpacer : veryStart)(before, start), anchorAt(lineFeed, true))
       start = end
     }
@@ -56,11 +56,6 @@ export function markDeletedLines(
     at += retain + insert.length
   }
   return cuts
-}
-
-/** Returns true if a character is in a text, and not deleted. */
-export function isShown(text: TextState, dot: Dot): boolean {
-  return indexBeside(text, dot, true) !== indexBeside(text, dot, false)
 }
 
 /**

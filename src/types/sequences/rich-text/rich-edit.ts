@@ -6,8 +6,8 @@ import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
 import { InvariantError, show } from '../../../core/base/error'
 import type { Scope } from '../../contract'
 import type { DotEntry } from '../../dot-fun'
-import { edit, finish, insertAtStart, insertBehind, isFound } from '../editor'
-import { insertDelta } from '../state'
+import { isIndex } from '../arrays'
+import { emitInsertion } from '../editor'
 import { pairStart, wholeUnits } from '../text/pairs'
 import { setText, type TextEdit, textEdit, viewText } from '../text/text'
 import { wellFormed } from '../text/unicode'
@@ -119,7 +119,7 @@ const methods: RichTextEdit & Pick<OpenRich, 'setOverlapping'> & ThisType<OpenRi
   },
   marksAt(index) {
     const visible = this.length
-    if (!Number.isInteger(index) || index < 0 || index > visible)
+    if (!isIndex(index, visible))
       throw wrong('marksAt', `an index from 0 to ${visible}, as the text has ${visible} units`, index)
     return marksAt(this.scope.read(), index)
   },
@@ -182,11 +182,7 @@ export function writeRange(
 
 /** Inserts right behind an element, or at the start, in front of any tombstones there. */
 export function insertAfter({ scope, kind }: OpenRich, at: Dot | undefined, content: string): void {
-  const within = textScope(scope, kind)
-  const editor = edit(within.peek(), within.owner())
-  const insert = at && isFound(editor, at) ? insertBehind : insertAtStart
-  const piece = insert(editor, within.writer, within.take(content.length), content)
-  within.emit(insertDelta(piece), finish(editor))
+  emitInsertion(textScope(scope, kind), at, content)
 }
 
 /** Gives a uniformly formatted range exactly these marks. */
@@ -221,7 +217,7 @@ function ruleOf(kind: RichKind, what: string, name: string): Rule {
 function checkRange(scope: Scope<RichTextState>, what: string, from: number, to: number): [number, number] | null {
   const [text] = scope.peek()
   const { visible } = text.root
-  if (!Number.isInteger(from) || !Number.isInteger(to) || from < 0 || to < from || to > visible)
+  if (!isIndex(to, visible) || !isIndex(from, to))
     throw wrong(what, `a range from 0 to ${visible}, as the text has ${visible} units`, [from, to])
   if (from === to) return null
   const whole = wholeUnits(text, from, to)
@@ -231,7 +227,7 @@ function checkRange(scope: Scope<RichTextState>, what: string, from: number, to:
 /** Moves a valid index out of a surrogate pair. */
 function wholeIndex(scope: Scope<RichTextState>, index: number): number {
   const [text] = scope.peek()
-  return Number.isInteger(index) && index > 0 && index < text.root.visible ? pairStart(text, index) : index
+  return Number.isInteger(index) ? pairStart(text, index) : index
 }
 
 function wrong(what: string, expected: string, got: unknown): InvariantError {

@@ -6,11 +6,12 @@ import { show } from '../../../core/base/error'
 import type { Contribution, Facets, KeyOf, Scope } from '../../contract'
 import { contribution } from '../../dot-fun'
 import { readStruct, reconcilePart, refuse, storedValue } from '../../plain'
+import { pushTo } from '../arrays'
 import { whySequence } from '../sequence-facets'
 import { reconcileText } from '../text/text'
 import { formatsIn, type Marks, marksFrom, valueIn } from './mark-lookup'
 import { labelDot, labelOf, type MarkOp, type MarkRule, opsOf } from './mark-op'
-import { indexMarks } from './mark-walk'
+import { activeOps } from './mark-walk'
 import { difference } from './rich-changes'
 import { richEdit, writeRange } from './rich-edit'
 import { type RichKind, type RichTextState, ruleFor, textScope } from './rich-state'
@@ -73,7 +74,7 @@ function reconcileValues(scope: Scope<RichTextState>, wanted: readonly RichSpan[
       for (const [name, value] of Object.entries(difference(marksFrom(winners), marks))) {
         const last = edits.get(name)?.at(-1)
         if (last?.to === from && valuesEqual(last.value, value)) last.to = to
-        else edits.get(name)?.push({ from, to, value }) ?? edits.set(name, [{ from, to, value }])
+        else pushTo(edits, name, { from, to, value })
       }
     at += text.length
   }
@@ -100,7 +101,7 @@ function reconcileSets(
     if (rule.overlaps !== true) continue
     const ours = setsIn(before, name)
     const theirs = setsIn(wanted, name)
-    const labels = new Map(indexMarks(scope.read()[1]).ops.map(entry => [labelOf(entry), labelDot(entry)]))
+    const labels = new Map(activeOps(scope.read()[1]).map(entry => [labelOf(entry), labelDot(entry)]))
     const edit = richEdit(scope, kind)
     dropTwins(ours, theirs)
     for (const [id, now] of ours) if (!valuesEqual(now, theirs.get(id))) edit.removeMark(id)

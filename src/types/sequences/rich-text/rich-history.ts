@@ -5,12 +5,13 @@
  * therefore raises the text's `floor`, below which `at` throws. A `richText` has no such record, and no history.
  */
 
-import { hasSeen, prefixOf } from '../../../clocks/causal-context'
+import { prefixOf } from '../../../clocks/causal-context'
 import { dotText } from '../../../clocks/dot'
 import { getOf, setOf } from '../../../clocks/replica-map'
 import { InvariantError } from '../../../core/base/error'
 import { champDelete } from '../../../core/collections/champ'
 import type { Crdt } from '../../contract'
+import { hasDot } from '../dots'
 import { edit, finish } from '../editor'
 import { sequenceAt } from '../history'
 import { raiseFloor } from '../join'
@@ -26,7 +27,7 @@ export function richHistory({ bottom, compact }: Rich): Pick<Rich, 'at' | 'compa
       if (isExact) throw new InvariantError('history', 'A rich document does not record its dropped marks.')
       const text = sequenceAt(state[0], seen, false)
       let marks = state[1]
-      for (const op of opsOf(marks)) if (!hasSeen(seen, op.id, op.counter)) marks = champDelete(marks, dotText(op))
+      for (const op of opsOf(marks)) if (!hasDot(seen, op)) marks = champDelete(marks, dotText(op))
       return text === bottom[0] && marks === bottom[1] ? bottom : [text, marks]
     },
     compact(state, horizon) {

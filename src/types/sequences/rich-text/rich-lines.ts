@@ -4,11 +4,13 @@
  * A *spacer* is a tombstone at the start of a line, which separates text typed there from lines inserted before it. A
  * *stand-in* is a line feed that replaces a concurrently deleted one. See docs/internals/editors.md.
  */
+
 import { type Dot, dotText } from '../../../clocks/dot'
 import type { Json } from '../../../codec/value'
 import type { Crdt, Facets } from '../../contract'
 import { indexBeside } from '../cursor'
 import { dotAtIndex } from '../span-tree'
+import { visiblePathTo } from '../state'
 import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextEdit } from '../text/text'
 import { textChanges } from '../text/text-changes'
@@ -16,7 +18,7 @@ import { originOf } from './mark-fields'
 import { marksFrom, winnersBehind, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
 import { anchorAt, opAt, opNamed, standInName } from './mark-op'
-import { type Cut, isShown, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
+import { type Cut, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
 import { insertAfter, type OpenRich } from './rich-edit'
 import { type Repair, repairsNear } from './rich-repairs'
 import type { RichTextState } from './rich-state'
@@ -82,7 +84,7 @@ function passOnIds(edit: OpenRich, before: RichTextState, cuts: readonly Cut[]):
     const indices = [lineFeedFrom(old, from - 1, -1) + 1, oldEnd - 1, oldEnd]
     const [first, last, lineFeed] = indices.map(index => dotAtIndex(old, index)) as [Dot, Dot, Dot]
     const rest = indexBeside(text, lineFeed, false) as number
-    const isKept = rest > newEnd && isShown(text, lineFeed)
+    const isKept = rest > newEnd && visiblePathTo(text, lineFeed)
     if (isKept && first.id === last.id && first.counter <= last.counter) setLine(edit, rest, lineId(text, newEnd))
   }
 }

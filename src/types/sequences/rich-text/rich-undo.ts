@@ -12,6 +12,7 @@ import { countLeading } from '../../../core/collections/search'
 import type { Restored, Scope } from '../../contract'
 import { isLive } from '../../dot-fun'
 import { dotAtIndex } from '../span-tree'
+import { pathTo } from '../state'
 import type { TextState } from '../text/text'
 import { restoreSequence } from '../undo'
 import { type Copy, presentName } from '../undo-copies'
@@ -31,7 +32,7 @@ import {
   markOp,
   opAt,
 } from './mark-op'
-import { locate, rangeOf } from './mark-range'
+import { rangeOf } from './mark-range'
 import { opsBetween } from './mark-search'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
@@ -126,7 +127,7 @@ function cancelled(entry: MarkEntry, { start, end }: Range): MarkOp {
 /** Re-anchors an operation in the current text, whose characters may be copies. Returns none if they are missing. */
 function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Restored): MarkEntry[] {
   const move = (anchor: Anchor | null, isStart: boolean): Anchor | null | undefined => {
-    if (anchor === null || locate(to, anchor)) return anchor
+    if (anchor === null || pathTo(to, anchor)) return anchor
     const index = indexOfAnchor(from, anchor)
     if (index === undefined) return undefined
     const at = index - Number(anchor.isAfter)

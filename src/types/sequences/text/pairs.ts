@@ -1,5 +1,5 @@
 /** Finds surrogate pairs, which no edit may split, and line feeds in a text. */
-import { type Node, pathIn, seekIndex, spanAt } from '../span-tree'
+import { type Node, pathAt, spanAt } from '../span-tree'
 import type { SequenceState } from '../state'
 import { isHigh, isLow } from './unicode'
 
@@ -22,8 +22,7 @@ export function cutsPair({ root }: State, index: number): boolean {
 
 /** The UTF-16 unit at an index. O(log n). */
 export function unitIn(root: Node<string>, index: number): number {
-  const path = pathIn(root, null)
-  seekIndex(path, index)
+  const path = pathAt(root, index)
   return (spanAt(path).content as string).charCodeAt(path.within)
 }
 

@@ -16,7 +16,7 @@ import { relinked } from '../relink'
 import { right } from '../run'
 import { addRun } from '../run-index'
 import { makeSpan, type Span } from '../span'
-import { isEmptyTree, type Node, type Path, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
+import { isEmptyTree, type Node, type Path, pathAt, pathIn, seekIndex, spanAt, stepBack } from '../span-tree'
 import { insertDelta, makePiece, makeState, type Piece, pieceOf, type SequenceState, writerLogOf } from '../state'
 import { type EditDelta, editDelta } from './edit-delta'
 import { builtState, type LazyState, lazyParts } from './lazy-state'
@@ -141,8 +141,7 @@ export function withoutCopiedTail(copy: State): State {
   const { writer, next, cursor, typed, deleted } = copy
   const base = relinked(copy.base)
   if (!deleted) return builtState(editTree(base, writer, next - typed.length, cursor - typed.length, 0, typed).state)
-  const path = pathIn(base.root, null)
-  seekIndex(path, cursor)
+  const path = pathAt(base.root, cursor)
   return new TailRecord(path, base, writer, next, cursor, spanAt(path), typed, deleted).built()
 }
 

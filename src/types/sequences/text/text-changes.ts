@@ -5,7 +5,7 @@
  */
 import { isWellFormed } from '../../../clocks/replica-id'
 import { replacements } from '../myers'
-import { adopter, walkPair } from '../walk'
+import { walkPair } from '../walk'
 import { cutsPair } from './pairs'
 import { type TextState, viewText } from './text'
 
@@ -31,7 +31,7 @@ export function elementChanges(older: TextState, newer: TextState): readonly Tex
     }
     kept += count
   }
-  walkPair(older, newer, adopter(older.writerLogs), {
+  walkPair(older, newer, {
     onlyA(span, from, to) {
       if (span.isLive) deleted += to - from
     },

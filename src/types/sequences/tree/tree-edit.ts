@@ -11,12 +11,14 @@ import { type AnyCausalCrdt, type Crdt, emitClear, type Scope } from '../../cont
 import { dotEntry, removeLive, replacing } from '../../dot-fun'
 import { keyScope } from '../../dot-map'
 import { partScope } from '../../product'
+import { isIndex } from '../arrays'
 import { isWithin, placeOf } from './tree-log'
 import { isKeepMark, keepMark, type Moves, makeMove, type NodeId, type Op, type Place } from './tree-moves'
 import type { Position, positionBetween } from './tree-position'
 import {
   childrenOf,
   indexIn,
+  moveOf,
   movesIn,
   rowOf,
   type Shape,
@@ -88,7 +90,7 @@ export function treeEdit(
       checkShown(shape, 'move', parent)
       if (isWithin(shape.placed, parent, id)) throw wrong('move', `a parent outside the subtree of ${id}`, parent)
       const row = rowOf(shape, parent)
-      const op = champGet(shape.placed, id) as Op
+      const op = moveOf(shape, id) as Op
       // The node's current index among these siblings, or their number if it has another parent.
       const own = op.parent === parent ? indexIn(row, op) : bTreeSize(row)
       const at = checkIndex('move', index, bTreeSize(row) - (op.parent === parent ? 1 : 0))
@@ -188,7 +190,7 @@ function checkShown(shape: Shape, what: string, place: NodeId | null): void {
 
 function checkIndex(what: string, index: number | undefined, length: number): number {
   if (index === undefined) return length
-  if (Number.isInteger(index) && index >= 0 && index <= length) return index
+  if (isIndex(index, length)) return index
   throw wrong(what, `an index from 0 to ${length}, as there are ${length} siblings`, index)
 }
 

@@ -81,26 +81,16 @@ function inOrder(a: Op, b: Op): number {
 }
 
 /** Returns true if `node` is `above` or one of its descendants. O(depth). */
-export function isWithin(placed: Placed, node: Place, above: NodeId): boolean {
+export function isWithin(placed: Placed, node: Place, above: NodeId | null): boolean {
   let at = node
-  while (typeof at === 'string') {
-    if (at === above) return true
-    at = placeOf(placed, at)
-  }
-  return false
+  while (typeof at === 'string' && at !== above) at = placeOf(placed, at)
+  return at === above
 }
 
 /** Returns the parent of a node. An unknown node counts as deleted. O(log n). */
 export function placeOf(placed: Placed, node: NodeId): Place {
   const op = champGet(placed, node)
   return op === undefined ? false : op.parent
-}
-
-/** Returns true if neither a node nor any of its ancestors is deleted. O(depth). */
-export function isShown(placed: Placed, place: Place): boolean {
-  let at = place
-  while (typeof at === 'string') at = placeOf(placed, at)
-  return at === null
 }
 
 /** All moves, in their order. O(n log n). */

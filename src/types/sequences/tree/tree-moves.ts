@@ -2,23 +2,16 @@
  * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a
  * late move can change which moves take effect.
  */
+
 import { compareDots, counterMax, type Dot, dotText } from '../../../clocks/dot'
 import { isReplicaId, type ReplicaId } from '../../../clocks/replica-id'
 import type { Reader, Writer } from '../../../codec/format'
 import { goneStamp } from '../../../codec/format'
 import type { Scalar } from '../../../core/collections/key'
 import type { Crdt } from '../../contract'
-import {
-  type DotEntry,
-  type DotFun,
-  dotEntry,
-  dotFunSince,
-  emptyDotFun,
-  hasLive,
-  isLive,
-  removeLive,
-} from '../../dot-fun'
+import { type DotEntry, type DotFun, dotEntry, dotFunSince, emptyDotFun, hasLive, removeLive } from '../../dot-fun'
 import { joinLongDotFuns } from '../../long-dot-fun'
+import { onlyIn } from '../dots'
 import { makeStep, type Position, type Step } from './tree-position'
 
 /** The id of a tree node, such as `3@alice`. */
@@ -72,17 +65,27 @@ export function compareMoves(node: NodeId, old: Moves, now: Moves, gone: Op[], c
   let i = 0
   // Most versions only add a move at the end.
   while (i < old.length && old[i] === now[i]) i++
-  let j = i
-  while (i < old.length || j < now.length) {
-    const a = old[i]
-    const b = now[j]
-    const order = a === undefined ? 1 : b === undefined ? -1 : compareDots(a, b)
-    if (order <= 0) i++
-    if (order >= 0) j++
-    const was = order <= 0 && a !== undefined && isLive(a) ? a : undefined
-    const is = order >= 0 && b !== undefined && isLive(b) ? b : undefined
-    if (was !== undefined && is === undefined) gone.push(opOf(node, was))
-    if (is !== undefined && was === undefined) come.push(opOf(node, is))
+  const [before, after] = [old.slice(i), now.slice(i)]
+  for (const move of onlyIn(before, after)) gone.push(opOf(node, move))
+  for (const move of onlyIn(after, before)) come.push(opOf(node, move))
+}
+
+/** Returns a cached lookup of a node's topmost ancestor: null if it is visible, else a deleted or unknown node. */
+export function topFinder(parentOf: (node: NodeId) => Place): (node: Place) => Place {
+  const tops = new Map<Place, Place>()
+  return node => {
+    const path: NodeId[] = []
+    let at = node
+    // Each node is first recorded as its own top. That ends the loop at a deleted node, and in a cycle.
+    while (typeof at === 'string' && !tops.has(at)) {
+      tops.set(at, at)
+      path.push(at)
+      const parent = parentOf(at)
+      if (parent !== false) at = parent
+    }
+    const top = tops.has(at) ? (tops.get(at) as Place) : at
+    for (const passed of path) tops.set(passed, top)
+    return top
   }
 }
 

@@ -4,6 +4,7 @@
  * It is computed from the moves and cached by the state's identity. It is never part of a state. A derived state
  * remembers its origin, so only the difference between the two is computed.
  */
+
 import { attached } from '../../../core/base/attached'
 import { type BTree, bTree, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect, bTreeItems } from '../../../core/collections/b-tree-search'
@@ -11,7 +12,9 @@ import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/col
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { DotMap } from '../../dot-map'
 import type { ProductState } from '../../product'
-import { isShown, type MoveLog, type Placed, placedBy } from './tree-log'
+import { pushTo } from '../arrays'
+import { isWithin, type MoveLog, type Placed, placedBy } from './tree-log'
+import type { Place } from './tree-moves'
 import { compareMoves, countingMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
 import { comparePositions } from './tree-position'
 
@@ -72,8 +75,13 @@ export function indexIn(row: Row, op: Op): number {
 }
 
 /** Returns true if a node exists and is not in a deleted subtree. O(depth). */
-export function shows({ placed }: Pick<Shape, 'placed'>, node: NodeId): boolean {
-  return champGet(placed, node) !== undefined && isShown(placed, node)
+export function shows({ placed }: Pick<Shape, 'placed'>, node: Place): boolean {
+  return isWithin(placed, node, null)
+}
+
+/** Returns the move that put a node where it is. */
+export function moveOf({ placed }: Pick<Shape, 'placed'>, node: NodeId): Op | undefined {
+  return champGet(placed, node)
 }
 
 /** Creates the cache of one descriptor's shapes. */
@@ -114,15 +122,9 @@ function derive(state: TreeState, base: Shape, replay: Replay): Shape {
 function rearranged(children: Children, before: Placed, after: Placed): Children {
   const left = new Map<NodeId | null, Op[]>()
   const entered = new Map<NodeId | null, Op[]>()
-  const note = (into: Map<NodeId | null, Op[]>, op: Op | undefined): void => {
-    if (op === undefined || op.parent === false) return
-    const list = into.get(op.parent)
-    if (list === undefined) into.set(op.parent, [op])
-    else list.push(op)
-  }
   eachDifference(before, after, (_, old, now) => {
-    note(left, old)
-    note(entered, now)
+    if (old && old.parent !== false) pushTo(left, old.parent, old)
+    if (now && now.parent !== false) pushTo(entered, now.parent, now)
   })
   let arranged = children
   const owner = {}

@@ -1,9 +1,11 @@
 /** The value of a tree: frozen objects. Only changed nodes and their ancestors are rebuilt for a new version. */
+
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import type { AnyCausalCrdt } from '../../contract'
+import { pushTo, sameItems } from '../arrays'
 import { type Placed, placeOf } from './tree-log'
 import type { NodeId, Op, Place } from './tree-moves'
 import {
@@ -11,6 +13,7 @@ import {
   childrenOf,
   indexIn,
   makeShapes,
+  moveOf,
   type Replay,
   rowOf,
   type Shape,
@@ -80,8 +83,7 @@ export function makeView(
     for (const node of order) {
       const op = champGet(placed, node)
       const were = champGet(nodes, node)?.children ?? []
-      const next =
-        op && nodeOf(op, child === null ? null : child.view(contentOf(state, node)), childrenIn(node, were), were)
+      const next = op && nodeOf(op, child ? child.view(contentOf(state, node)) : null, childrenIn(node, were), were)
       nodes = champUpdate(nodes, node, () => next, owner)
     }
     const roots = childrenIn(null, last?.view.roots ?? [])
@@ -126,7 +128,7 @@ function changedNodes(
     }
   }
   eachDifference<NodeId, Op>(last?.placed ?? emptyChamp(), placed, (node, old, now) => {
-    touch(now === undefined ? undefined : node)
+    touch(node)
     touch(old?.parent)
     if (now === undefined) gone.push(node)
   })
@@ -137,7 +139,7 @@ function changedNodes(
   const below = new Map<Place, NodeId[]>()
   for (const node of [...touched, ...gone])
     for (const place of new Set([placeOf(placed, node), last !== null && placeOf(last.placed, node)]))
-      if (below.get(place)?.push(node) === undefined) below.set(place, [node])
+      pushTo(below, place, node)
   // The set includes all ancestors, so a walk down from its topmost nodes reaches every member.
   const order: NodeId[] = []
   for (const node of touched) if (!touched.has(placeOf(placed, node) as NodeId)) order.push(node)
@@ -162,7 +164,7 @@ function siblingsOf(
     return sameItems(were, all) ? were : all
   }
   const indexOf = (of: Shape | Seen, node: NodeId): number => {
-    const op = champGet(of.placed, node)
+    const op = moveOf(of, node)
     return op?.parent === place ? indexIn(rowOf(of, place), op) : -1
   }
   return Object.freeze(
@@ -171,8 +173,4 @@ function siblingsOf(
       changed.map(node => ({ from: indexOf(last, node), to: indexOf(shape, node), item: nodeAt(node) })),
     ),
   )
-}
-
-function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((item, i) => item === b[i])
 }

@@ -2,7 +2,7 @@
  * A movable tree with ordered children. Concurrent moves never lose or duplicate a node, or form a cycle.
  */
 
-import { dotText } from '../../../clocks/dot'
+import { compareDots, dotText } from '../../../clocks/dot'
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { champEntries, champGet } from '../../../core/collections/champ'
 import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
@@ -152,11 +152,11 @@ function whyTree({ shapes, child }: TreeKind, facetsOf: FacetsOf, state: TreeSta
     for (const move of liveEntries(movesIn(slot))) {
       const { parent, keeps } = move.value as Move
       if (keeps) continue
-      const isWinner = won?.id === move.id && won.counter === move.counter
+      const isWinner = won && compareDots(won, move) === 0
       // Null for a root, false for the trash.
-      const told = { dot: dotText(move), value: parent, stamp: move.stamp, key }
-      if (isWinner) winners.push(told)
-      else losers.push(told)
+      const entry = { dot: dotText(move), value: parent, stamp: move.stamp, key }
+      if (isWinner) winners.push(entry)
+      else losers.push(entry)
     }
     if (child === null) continue
     const held = facetsOf(child).why(slot[1])
